@@ -25,18 +25,22 @@ ROOT = HERE.parents[1]
 HASHES = HERE / "hashes.txt"
 CONTRACTS = ("outbox", "outbox_v1", "inbox", "inbox_v2", "staking", "mover")
 READY_MADE = ("token", "nft", "token_v1", "nft_v1")
-"""Names of the standard tokens. They import the modules peer.vy and token_support.vy.
-
-token_v1.vy and nft_v1.vy are the tokens of earlier releases. Their addresses depend on their text and on that of peer.vy, so not even a
-comment may change. After changing the others, also run `python -m tools.build_tokens`.
+"""Names of the standard tokens. They import the modules peer.vy and token_support.vy. After a change, also run
+`python -m tools.build_tokens`.
 """
 LIBRARY = HERE / "kit"
 LIBRARY_MODULES = ("aliases", "cash", "interest", "loan_buckets", "loans", "owner_fee", "purse", "rounding", "shares", "trie")
 """Names of the sources in shard/contracts/kit that contracts import, without their version suffix. They cannot be deployed."""
 LIBRARY_CONTRACTS = tuple(sorted(file.stem for file in LIBRARY.glob("*.vy") if file.stem.partition("_v")[0] not in LIBRARY_MODULES))
-"""Names of the deployable contracts in shard/contracts/kit, in all their versions.
+"""Names of the deployable contracts in shard/contracts/kit."""
+_BRIDGE = ("beacon_light", "bridged", "gateway", "gateway_v1", "holders", "lockbox", "lockbox_v2")
+_AUTHENTICATED = (*_BRIDGE, "payments", "rollup", "rollup_v2", "zk_rollup", "zk_rollup_v2")
+FROZEN = (*CONTRACTS, *READY_MADE, "kit/nft", *(f"kit/{name}" for name in _AUTHENTICATED))
+"""Names of the artefacts whose code must never change. Every other contract is corrected in place.
 
-The address of a released contract depends on its text and on that of its modules, so not even a comment may change.
+The code of a system contract is part of the genesis state. The commands find and authenticate deployed tokens, bridges, payment channels
+and rollups by their creation code. That code includes a hash of the source and of the modules that it imports, so not even a comment may
+change. To correct such a contract, add a new file, and let the commands accept both.
 """
 EXAMPLES = ROOT / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
@@ -114,6 +118,17 @@ def current_hashes(compiler: str) -> str:
     return list_hashes(f"vyper {vyper_version(compiler)}", ROOT, [*files, HERE / "build.py", HERE / "solidity_abi.py"])
 
 
+def changed_frozen(artefacts: dict[Path, str]) -> list[str]:
+    """Return the names in `FROZEN` whose code in `artefacts`, the result of `compile_all`, differs from the code in their files."""
+
+    def code(text: str) -> str:
+        compiled = json.loads(text)
+        return str(compiled.get("bytecode") or compiled["runtime_code"])
+
+    paths = {name: HERE / f"{name}.json" for name in FROZEN}
+    return [name for name, path in paths.items() if path in artefacts and path.exists() and code(artefacts[path]) != code(path.read_text())]
+
+
 def main(arguments: list[str] | None = None) -> int:
     """Write or check the artefacts and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m shard.contracts.build", description=__doc__)
@@ -124,7 +139,11 @@ def main(arguments: list[str] | None = None) -> int:
         print("No Vyper compiler: run `make setup-checks`, or set SHARDNET_VYPER to its path.", file=sys.stderr)
         return 2
     if not check:
-        for path, text in compile_all(compiler).items():
+        artefacts = compile_all(compiler)
+        if frozen := changed_frozen(artefacts):
+            print(f"{', '.join(frozen)}: networks depend on this code. Undo the change, and make it in a new file.", file=sys.stderr)
+            return 1
+        for path, text in artefacts.items():
             path.write_text(text)
         HASHES.write_text(current_hashes(compiler))
     elif changed := changed_since(HASHES, current_hashes(compiler)):

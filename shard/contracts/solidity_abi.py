@@ -1,7 +1,7 @@
 """Completes the ABI that Vyper writes, so that tools such as `cast interface` turn it into Solidity that compiles.
 
 Vyper has no custom errors, so the contracts encode theirs by hand, and the compiler leaves them out. It also omits the names of structs,
-and allows parameter names that Solidity reserves. All three are mended here, because any edit of a released source changes its code.
+and allows parameter names that Solidity reserves. All three are mended here, because any edit of a source changes its code.
 """
 
 from __future__ import annotations

@@ -17,6 +17,7 @@ from primitives.errors import UserError
 from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
+from shard.contracts.library import unprotected_problem
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
 from shardnet.client.abis.tokens import token_contract
@@ -36,9 +37,14 @@ _SIZE_REMEDY = "turn on the optimizer, or split the contract"
 
 
 def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[str, Any]]:
-    """Return the constructor's ABI parameters. Raise NotDeployable if there is no code, or it rejects `count` arguments or `value` wei."""
+    """Return the constructor's ABI parameters.
+
+    Raise NotDeployable if there is no code, if the code is known to lose funds, or if it rejects `count` arguments or `value` wei.
+    """
     if not contract.bytecode:
         raise NotDeployable(f"{contract.name} has no bytecode (it may be an interface or only an ABI): use an artifact with bytecode")
+    if problem := unprotected_problem(contract.creation_code):
+        raise NotDeployable(problem)
     constructor = next((entry for entry in contract.abi if entry["type"] == "constructor"), None)
     inputs: list[dict[str, Any]] = constructor["inputs"] if constructor else []
     if count != len(inputs):
@@ -194,7 +200,6 @@ def _failure(deployment: Deployment, rpc: ShardClient, shard: int, trace: dict[s
     remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
     if any(deployment.contract.abi == token_contract(kind).abi for kind in ("token", "nft")):
         remedy = "correct that argument"
-    # Nodes before 0.5.0 report oversized code as a lack of gas.
     limit = _size_limit(rpc)
     if not output and "revert" not in error and size > limit.code_bytes:
         return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {limit.code_bytes:,}: {limit.remedy}")

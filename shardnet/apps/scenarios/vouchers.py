@@ -1,4 +1,4 @@
-"""Payment vouchers for shard/contracts/kit/meter.vy: a user signs the total it owes so far, and one transaction settles that total."""
+"""Payment vouchers for shard/contracts/kit/meter_v2.vy: a user signs the total it owes so far, and one transaction settles it."""
 
 from __future__ import annotations
 

@@ -9,12 +9,15 @@ from pathlib import Path
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shard.contracts import library
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import DEFAULT_FOLDERS, BadAbiFile, candidate_files, read_file
 from shardnet.client.abis.formats import name_of
 from shardnet.client.abis.namesakes import combined
 
 NAMES_SHOWN_MAX = 10
+_SOURCE_FOLDERS = (".", "src", "contracts")
+"""Where a project may have a contract that is not in its build folders. A library contract must not silently take its place."""
 _FILE_AND_NAME = re.compile(r"(.+?\.json):(.+)")
 
 
@@ -25,12 +28,14 @@ class NotDeployable(UserError):
 
 
 def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
-    """Load a compiled contract from the project in `folder`. `artifact` is a contract name, a file path, or `FILE:NAME`."""
+    """Load a compiled contract from the project in `folder`. `artifact` is a contract name, a file path, or `FILE:NAME`.
+
+    If the project has no contract of that name, the name may be that of a library contract, such as "split".
+    """
     if isinstance(artifact, str) and artifact.replace("$", "_").isidentifier():
         found = _named(artifact, (), folder)
         if not found:
-            places = f"{folder.absolute()} has no contract {artifact} in its build folders, such as out/ or artifacts/"
-            raise NotDeployable(printable(f"{places}: compile the project, or give the path of the artifact"))
+            return _from_library(artifact, folder)
         # forge's other profiles and compiler versions have a suffix.
         plain = [each for each in found if each.bytecode and each.path and each.path.name == f"{artifact}.json"]
         return _only(plain or found, "give the path of one")
@@ -40,12 +45,26 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
         raise NotDeployable(printable(f"{artifact} is a folder: give a JSON file in it, or the contract's name"))
     if path.suffix.partition(":")[0] in (".sol", ".vy"):
         raise NotDeployable(printable(f"{artifact} is source code: compile it, then give the contract's name or its JSON artifact"))
+    if path.parent.name == "kit" and not os.path.exists(path) and (advice := library.replacement_advice(path.stem)):
+        raise NotDeployable(printable(f"{path} does not exist: {advice}"))
     contracts = read_file(path)
     found = _distinct([each for each in contracts if name in (None, each.name, each.full_name)])
     if len(found) != 1:
         names = ", ".join(each.full_name for each in (found or contracts)[:NAMES_SHOWN_MAX])
         raise NotDeployable(printable(f"{path} has contracts such as {names}: select one by writing {path}:NAME"))
     return found[0]
+
+
+def _from_library(name: str, folder: Path) -> Contract:
+    """Return the library contract `name`, which the project's build folders lack. Raise NotDeployable if the user may mean another."""
+    problem = f"{folder.absolute()} has no contract {name} in its build folders, such as out/ or artifacts/"
+    remedy = "compile the project, or give the path of the artifact"
+    if any(os.path.isfile(folder / place / f"{name}.{suffix}") for place in _SOURCE_FOLDERS for suffix in ("sol", "vy", "json")):
+        raise NotDeployable(printable(f"{problem}: {remedy}"))
+    if file := library.library_file(name):
+        return read_file(library.FOLDER / f"{file}.json")[0]
+    advice = library.replacement_advice(name) or f"{remedy}, or choose from the contract library ({', '.join(library.FILES)})"
+    raise NotDeployable(printable(f"{problem}: {advice}"))
 
 
 def read_library(user: Contract, placeholder: str) -> Contract:

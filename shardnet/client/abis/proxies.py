@@ -80,7 +80,7 @@ class ContractFinder:
 
     def _implementations(self, address: str) -> list[Implementation]:
         if address not in self._behind:
-            # The resolver runs here, not in the node, because older nodes and other chains lack shard_getImplementations.
+            # The resolver runs here, not in the node, because other chains lack shard_getImplementations.
             resolution = resolve(address)
             try:
                 reads = next(resolution)

@@ -74,7 +74,7 @@ def explore(
         if replay is None:
             orders_max = min(orders_max, FIRST_ORDERS_MAX) if searches_states else orders_max
             exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=options.fail_fast, is_strict=is_strict)
-            if searches_states and session is not None and not run.mistakes and not (options.fail_fast and _by_assertion(orders)):
+            if searches_states and not run.mistakes and not (options.fail_fast and _by_assertion(orders)):
                 exploration = search_states(shards, session, run, orders, options, show)
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)

@@ -9,11 +9,10 @@ from contextlib import closing, contextmanager, suppress
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.rpc import Client
 from shardnet.testing.orders.cautions import unreported
 from shardnet.testing.shards import Shard, new_connection
 
-_METHOD_NOT_FOUND = -32601
 _GUARD_TIMEOUT_SECONDS = 3600.0
 """Far above the time for which `dev` holds the request. A timeout would look like the death of this process."""
 
@@ -24,15 +23,10 @@ def refusal(reason: str) -> UserError:
 
 
 @contextmanager
-def exploring(shard: Shard, snapshot: str, *, searches_states: bool) -> Iterator[int | None]:
-    """Yield the id of a session in `dev`, or None if its release has none. If this process dies, `dev` reverts to `snapshot`."""
+def exploring(shard: Shard, snapshot: str, *, searches_states: bool) -> Iterator[int]:
+    """Yield the id of a session in `dev`. If this process dies, `dev` reverts to `snapshot`."""
     __tracebackhide__ = True
-    try:
-        begun = shard.rpc("dev_beginExploring", snapshot, "states" if searches_states else "orders")
-    except CallRefused as error:
-        if error.code != _METHOD_NOT_FOUND:
-            raise
-        begun = {"refusal": "this release of shardnet dev lacks it"} if searches_states else {"id": None}
+    begun = shard.rpc("dev_beginExploring", snapshot, "states" if searches_states else "orders")
     if "refusal" in begun:
         raise refusal(begun["refusal"])
     if searches_states:
@@ -41,8 +35,7 @@ def exploring(shard: Shard, snapshot: str, *, searches_states: bool) -> Iterator
         yield begun["id"]
     finally:
         with suppress(UserError):  # If the network has stopped, that must not hide the search's own error.
-            cautions = [] if begun["id"] is None else shard.rpc("dev_endExploring", begun["id"])
-            for caution in cautions:
+            for caution in shard.rpc("dev_endExploring", begun["id"]):
                 print(f"Caution: {printable(caution)}", file=sys.stderr)
                 unreported.append(f"Caution: {printable(caution)}")
 

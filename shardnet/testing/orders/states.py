@@ -96,7 +96,7 @@ class ClosureRunner:
 
     def _plan(self, options: StateOptions) -> dict[str, object]:
         *steps, recovery = (len(own) for own in self._run.steps.values())
-        plan: dict[str, object] = {
+        return {
             "steps": steps,
             "recoverySteps": recovery,
             "hasAlways": self._run.always is not None,
@@ -108,13 +108,10 @@ class ClosureRunner:
             "failFast": bool(options.fail_fast),
             "secondsMax": options.seconds_max,
             "megabytesMax": options.megabytes_max,
+            "advanceClock": self.advances_clock,
+            "statesMax": CLOCK_STATES_MAX if self.advances_clock and not options.advance_clock else None,
+            "mergeAdapterStates": bool(options.merge_adapter_states),
         }
-        # An older `dev` rejects fields that it does not know, so these appear only when they are needed.
-        if self.advances_clock:
-            plan |= {"advanceClock": True, "statesMax": None if options.advance_clock else CLOCK_STATES_MAX}
-        if options.merge_adapter_states:
-            plan["mergeAdapterStates"] = True
-        return plan
 
     def _verdict(self, task: dict[str, Any]) -> dict[str, object]:
         try:

@@ -31,7 +31,8 @@ class Ledger:
             return hex(self.height)
         if method == "eth_getBlockByNumber":
             return {"timestamp": "0x0", "transactions": []}
-        results = {"dev_getIntervalMining": 0, "dev_beginExploring": {"id": None}, "dev_heldMessages": [], "eth_call": "0x"}
+        results = {"dev_getIntervalMining": 0, "dev_beginExploring": {"id": 1}, "dev_endExploring": []}
+        results |= {"dev_heldMessages": [], "eth_call": "0x"}
         return results.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:

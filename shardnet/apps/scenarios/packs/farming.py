@@ -60,8 +60,8 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell(f"An issuer creates a token, a pool and a farm. The protocol keeps {show_bp(PROTOCOL_BP)} of what the farm emits.")
     token = stage.create_token(issuer, "Crop", "CROP", SUPPLY)
-    pool = stage.deploy(issuer, "kit/pool_v2", COINS, token, protocol, LIQUIDITY_BP, 0, purpose="trades between coins and CROP")
-    farm = stage.deploy(issuer, "kit/farm", pool, token, issuer, protocol, PROTOCOL_BP, purpose="rewards for staked pool shares")
+    pool = stage.deploy(issuer, "pool", COINS, token, protocol, LIQUIDITY_BP, 0, purpose="trades between coins and CROP")
+    farm = stage.deploy(issuer, "farm", pool, token, issuer, protocol, PROTOCOL_BP, purpose="rewards for staked pool shares")
 
     stage.tell(f"In each round, the farm emits {coins_text(EMISSION, 'tokens')}.")
     stage.tell(f"Meanwhile, a trader buys tokens for {coins_text(VOLUME)} and sells them again, at a fee of {show_bp(LIQUIDITY_BP)}.")

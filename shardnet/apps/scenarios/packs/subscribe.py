@@ -50,9 +50,9 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Pay for a month's calls in both ways. Then renew a subscription and cancel it, and let a pass expire."""
     provider = cast["provider"]
     stage.tell(f"A provider charges {coins_text(MONTHLY_PRICE)} for 30 days of unlimited calls, or {coins_text(CALL_PRICE)} per call.")
-    monthly = stage.deploy(provider, "kit/subscription", provider, COINS, MONTHLY_PRICE, MONTH_SECONDS, purpose="monthly plan")
-    passes = stage.deploy(provider, "kit/subscription", provider, COINS, PASS_PRICE, PASS_SECONDS, purpose="short pass")
-    meter = stage.deploy(provider, "kit/meter_v2", NOTICE_SECONDS, purpose="payment per call")
+    monthly = stage.deploy(provider, "subscription", provider, COINS, MONTHLY_PRICE, MONTH_SECONDS, purpose="monthly plan")
+    passes = stage.deploy(provider, "subscription", provider, COINS, PASS_PRICE, PASS_SECONDS, purpose="short pass")
+    meter = stage.deploy(provider, "meter", NOTICE_SECONDS, purpose="payment per call")
 
     costs: list[Row] = []
     for usage, calls in (("light", LIGHT_CALLS), ("heavy", HEAVY_CALLS)):

@@ -6,6 +6,7 @@ import pytest
 
 from primitives.receipts import ReceiptKind
 from shard.contracts.build import LIBRARY, LIBRARY_CONTRACTS
+from shard.contracts.library import UNPROTECTED
 from shardnet.apps.rollup.contract import read_deposit
 from tests.shard.contracts.kit import remote
 from tests.shard.contracts.kit.remote import ALIAS, AMOUNT, CLAIMS, FEE, USER, App
@@ -18,8 +19,8 @@ THIEF = b"\x66" * 20
 TREASURY = b"\x77" * 20
 CONTRACT = b"\xc7" * 20
 VALUES = {"address": (ALIAS, COINS, THIEF), "uint256": (0, 1)}
-UNSAFE = ("dao", "deal", "fund", "lockbox", "market", "meter", "pool", "rollup", "split", "zk_rollup")
-"""The contracts whose first version lets a stranger pay coins to an alias."""
+UNSAFE = ("deal", "fund", "meter", *UNPROTECTED)
+"""The first versions that let a stranger pay coins to an alias. The first three are planted bugs."""
 WITHOUT_CLAIMS = {
     "beacon_light": "holds no coins",
     "bridged": "holds no coins",
@@ -62,8 +63,8 @@ def test_every_bundled_contract_is_checked():
     """A new contract needs a case in `CLAIMS`, or a reason to have none."""
     names = {name.partition("_v")[0] for name in LIBRARY_CONTRACTS}
     assert names == CLAIMS.keys() | WITHOUT_CLAIMS.keys()
-    with_released_withdraw = {path.stem for path in LIBRARY.glob("*.vy") if {"import purse", "initializes: purse"} <= lines_of(path)}
-    assert with_released_withdraw <= set(UNSAFE)
+    with_unsafe_withdraw = {path.stem for path in LIBRARY.glob("*.vy") if {"import purse", "initializes: purse"} <= lines_of(path)}
+    assert with_unsafe_withdraw <= set(UNPROTECTED)
 
 
 def lines_of(path):
@@ -113,7 +114,7 @@ def test_stranger_cannot_strand_the_fees_of_a_pool_on_an_alias():
     assert token.ask("balanceOf", TREASURY) == 10
 
 
-@pytest.mark.parametrize("name", ["split_v2", "split_v3", "deal_v2"])
+@pytest.mark.parametrize("name", ["split_v3", "deal_v2"])
 def test_anybody_pays_out_to_a_contract_but_an_ordinary_account_withdraws_by_itself(name):
     # The contract forwards a call to the address in its first 20 bytes, and accepts a plain payment.
     world = World({CONTRACT: bytes.fromhex("36600557005b601436038060145f375f5f825f345f3560601c5af100")})
@@ -132,10 +133,3 @@ def test_anybody_pays_out_to_a_contract_but_an_ordinary_account_withdraws_by_its
     assert world.reason(STRANGER, place, "withdraw", address(USER), COINS, address(USER)) == "only the account can withdraw"
     world.must(USER, place, "withdraw", address(USER), COINS, address(USER))
     assert (world.balance(CONTRACT), world.balance(place)) == (100, 0)
-
-
-@pytest.mark.parametrize("name", ["dao", "deal", "fund", "market", "meter", "pool"])
-def test_corrected_contract_differs_only_in_its_purse(name):
-    """So the tests of the first version cover both."""
-    first = (LIBRARY / f"{name}.vy").read_text()
-    assert (LIBRARY / f"{name}_v2.vy").read_text() == first.replace("import purse\n", "import purse_v2 as purse\n")

@@ -2,6 +2,7 @@
 
 import csv
 import json
+import re
 from types import ModuleType
 from typing import Annotated, Final
 from xml.etree import ElementTree
@@ -42,13 +43,14 @@ def test_set_changes_one_run_and_the_report_lists_parameters_and_contracts(netwo
     assert report["tables"][0]["rows"][1][2] == str(205 * COIN // 10)
     assert (report["parameters"]["second_price"], report["parameters"]["royalty_bp"]) == ("20.5", "500")
     assert art.SECOND_PRICE == 40 * COIN
-    assert [contract["source"] for contract in report["contracts"]] == ["split.vy", "nft.vy", "market.vy"]
+    assert [contract["source"] for contract in report["contracts"]] == ["split_v3.vy", "nft.vy", "market_v3.vy"]
     assert {contract["address"] for contract in report["contracts"]} <= {log["address"] for _, log in network.chains[0].logs}
 
 
 def test_text_report_shows_the_contracts_addresses(network, capsys):
     assert run("scenario", "run", "art", "--from", PAYER) == 0
-    assert f"market.vy  {with_checksum('0xceb82b8888de434ae2c971ae9e1aefead96f1b93')}  sales" in capsys.readouterr().out
+    [address] = re.findall(r"market_v3\.vy +(0x\w{40})  sales", capsys.readouterr().out)
+    assert address in {with_checksum(log["address"]) for _, log in network.chains[0].logs}
 
 
 @pytest.mark.parametrize(

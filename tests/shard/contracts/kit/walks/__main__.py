@@ -3,15 +3,18 @@
 import argparse
 import sys
 
-from shard.contracts.build import LIBRARY_CONTRACTS
+from shard.contracts.library import FILES
 from tests.shard.contracts.kit.walks.catalog import WALKS
 from tests.shard.contracts.kit.walks.driver import WalkFailed, run_walks
+from tests.shard.contracts.kit.world import PLANTED
 
 
 def main():
-    versions = [name for name in LIBRARY_CONTRACTS if name.partition("_v")[0] in WALKS]
+    versions = [*FILES.values(), *(path.stem for path in PLANTED.glob("*.json"))]
     parser = argparse.ArgumentParser(prog=f"python -m {__package__}", description=__doc__)
-    parser.add_argument("contract", choices=versions, metavar="CONTRACT", help="the name of its source file, such as pool_v2")
+    parser.add_argument(
+        "contract", choices=versions, metavar="CONTRACT", help="the name of its source file, such as pool_v2, or of a planted bug"
+    )
     parser.add_argument("--first-seed", type=int, default=0, help="the seed of the first walk (default: 0)")
     parser.add_argument("--seeds", type=int, default=100, help="the number of walks (default: 100)")
     parser.add_argument("--steps", type=int, default=100, help="the length of each walk (default: 100)")

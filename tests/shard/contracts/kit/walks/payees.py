@@ -5,8 +5,9 @@ A contract counts as paid only with what has reached the accounts behind it. So 
 
 from itertools import product
 
+from shard.contracts.library import FILES
 from tests.shard.contracts.kit.walks.assets import ASSETS, TOKENS
-from tests.shard.contracts.kit.walks.network import Account, Remote, newest
+from tests.shard.contracts.kit.walks.network import Account, Remote
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN
 
 PERIOD = 100
@@ -46,7 +47,7 @@ class ContractPayee:
         self.network, self.asset, self.token = network, asset, token
         self.heir = Account(network, "heir")
         name, *arguments = self.deployment()
-        self.address = network.deploy(newest(name), *arguments, label=f"payee {name}").at
+        self.address = network.deploy(FILES[name], *arguments, label=f"payee {name}").at
         self.twins = network.twins[self.address]
 
     def deployment(self):

@@ -7,9 +7,9 @@ import sys
 import pytest
 
 from shard.contracts.build import ROOT
+from shard.contracts.library import FILES
 from tests.shard.contracts.kit.walks.catalog import WALKS
 from tests.shard.contracts.kit.walks.driver import WalkFailed, run_walks
-from tests.shard.contracts.kit.walks.network import newest
 
 SHORT = range(12), 40
 LONG = range(12, 84), 150
@@ -33,8 +33,8 @@ def test_every_contract_in_the_manual_has_a_walk():
     manual = (ROOT / "docs/apps/contracts.md").read_text()
     table = manual.partition("| contract | purpose |")[2].partition("\n\n")[0]
     rows = table.splitlines()[2:]
-    assert rows
-    assert {re.search(r"`(\w+?)(_v\d+)?\.vy`", row)[1] for row in rows} <= WALKS.keys()
+    assert {re.search(r"`(\w+)\.vy`", row)[1] for row in rows} == set(FILES.values())
+    assert FILES.keys() == WALKS.keys()
 
 
 @pytest.mark.parametrize("name", WALKS)
@@ -42,7 +42,7 @@ def test_every_contract_in_the_manual_has_a_walk():
     "size", [pytest.param(SHORT, id="short", marks=pytest.mark.long), pytest.param(LONG, id="long", marks=pytest.mark.release)]
 )
 def test_no_funds_are_lost(name, size):
-    missed = run_walks(WALKS[name], newest(name), *size)
+    missed = run_walks(WALKS[name], FILES[name], *size)
     assert not missed, "no walk covered these, so change the weights of the steps or add seeds"
 
 

@@ -55,7 +55,7 @@ def test_refused_loan_is_a_result(assignment, reason):
 
 
 @pytest.mark.release
-def test_bad_debt_that_the_vault_fails_to_write_off_is_reported():
+def test_bad_debt_is_written_off_although_the_collateral_does_not_divide_evenly():
     run = run_scenario("lending", "borrowed=1300", "pledged=20.04")
-    assert "was not written off" in run.text
+    assert "the lender bears the rest" in run.outcome.story.lesson
     assert net_incomes(run)[0] == pytest.approx(20.04 * PRICE / 1.05 - 1_300)
