@@ -33,7 +33,7 @@ class Settings(msgspec.Struct, frozen=True):
     confirmations: int | None = None
     """The value of --confirmations, if it was given."""
     protects_aliases: bool = False
-    """Whether the lockbox is the one that holds coins for aliases. This also determines all addresses."""
+    """Whether the lockbox is the one that holds coins for aliases. This also determines all addresses. Files without it have the other."""
 
     @property
     def flags(self) -> str:
@@ -43,10 +43,10 @@ class Settings(msgspec.Struct, frozen=True):
         words = ["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, *protect]
         return " ".join(map(shell_word, words))
 
-    def is_same_bridge(self, other: Settings) -> bool:
-        """Return whether two settings refer to the same bridge on the same server. Credentials in the URL are ignored."""
+    def has_same_options(self, other: Settings) -> bool:
+        """Return whether two settings have the same server, shard, owner and name. Credentials in the URL are ignored."""
         mine, theirs = ((urlsplit(each.url).netloc.rpartition("@")[2], each.shard, each.owner, each.name) for each in (self, other))
-        return mine == theirs and self.protects_aliases == other.protects_aliases
+        return mine == theirs
 
 
 def read_settings(folder: Path) -> Settings | None:

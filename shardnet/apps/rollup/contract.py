@@ -29,7 +29,7 @@ from shardnet.client.tracker import Step
 
 NAME = "kit/rollup"
 PROTECTING_NAME = "kit/rollup_v2"
-"""The contract of `rollup start --protect-aliases`, which holds payouts to aliases. Its ABI extends that of the default contract."""
+"""The contract of every new rollup, which holds payouts to aliases. Its ABI extends that of `NAME`, which is only resumed."""
 SALT = bytes(32)
 RETRY_SECONDS = 6.0
 """How often an urgent transaction, such as a challenge, is resent with a doubled tip."""
@@ -128,7 +128,7 @@ class Settlement(RollupContract):
         self._submitter = None
 
     @classmethod
-    def deploy(cls, client: Client, shard: int, key: str, terms: Terms, protects_aliases: bool = False) -> Iterator[Step]:
+    def deploy(cls, client: Client, shard: int, key: str, terms: Terms, protects_aliases: bool = True) -> Iterator[Step]:
         """Deploy a rollup's contract unless it already exists."""
         return cls(client, shard, address_of(terms, protects_aliases)).create(key, SALT, _creation(terms, protects_aliases))
 
@@ -151,7 +151,7 @@ class Settlement(RollupContract):
         return gas_limit_on(self.client, self.shard)
 
     def protects_aliases(self) -> bool:
-        """Return whether the rollup's chain id is that of `rollup start --protect-aliases`."""
+        """Return whether the rollup's chain id is that of the contract that holds payouts to aliases."""
         return self.terms.chain_id == self._own_chain_id(protects_aliases=True)
 
     def _own_chain_id(self, protects_aliases: bool) -> int:
@@ -362,7 +362,7 @@ def _creation(terms: Terms, protects_aliases: bool) -> bytes:
     return artefact(PROTECTING_NAME if protects_aliases else NAME).creation(tuple(terms))
 
 
-def address_of(terms: Terms, protects_aliases: bool = False) -> str:
+def address_of(terms: Terms, protects_aliases: bool = True) -> str:
     """Return the address of the rollup contract that has these constructor arguments. It is the same on every shard."""
     return created_address(SALT, _creation(terms, protects_aliases))
 

@@ -203,7 +203,7 @@ def _key(table: bytes, number: int) -> bytes:
 
 
 def chain_id_of(
-    shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int, protects_aliases: bool = False
+    shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int, protects_aliases: bool = True
 ) -> int:
     """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id fits in 32 bits."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)

@@ -19,7 +19,7 @@ from shardnet.client.rpc import CallRefused
 
 NAME = "kit/zk_rollup"
 PROTECTING_NAME = "kit/zk_rollup_v2"
-"""The contract of `zk start --protect-aliases`, which holds payouts to aliases. Its ABI extends that of the default contract."""
+"""The contract of every new rollup, which holds payouts to aliases. Its ABI extends that of `NAME`, which is only resumed."""
 FEE_WEI = 10**15
 """The operator's fee for an operation. The contract has the same constant."""
 ACCOUNT_FEE_WEI = 10**17
@@ -67,7 +67,12 @@ class Request(NamedTuple):
 
 
 def creation_code(
-    operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes], version: int = CIRCUIT_VERSION, name: str = NAME
+    operator: str,
+    slots: int,
+    exit_seconds: int,
+    verifying_key: Sequence[bytes],
+    version: int = CIRCUIT_VERSION,
+    name: str = PROTECTING_NAME,
 ) -> bytes:
     """Return the creation code of an empty rollup. If the operator ignores a request for `exit_seconds`, users can freeze the rollup."""
     return artefact(name).creation((operator, slots, exit_seconds, Ledger(0, version=version).root, tuple(verifying_key), *constants()))
@@ -89,7 +94,7 @@ class ZkContract(RollupContract):
             raise self._lookalike()
 
     def protects_aliases(self) -> bool:
-        """Return whether `zk start --protect-aliases` created this contract."""
+        """Return whether this is the contract that holds payouts to aliases."""
         return self._is_created_from(PROTECTING_NAME)
 
     def _is_created_from(self, *names: str) -> bool:

@@ -63,7 +63,7 @@ class Settings:
     host: str
     port: int
     lie_at: int | None = None
-    protects_aliases: bool = False
+    protects_aliases: bool = True
 
 
 class Deployed(NamedTuple):

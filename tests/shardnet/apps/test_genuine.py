@@ -81,9 +81,9 @@ def proxy(dev, target):
 def test_contracts_of_all_releases_are_accepted(dev):
     assert (create_rollup(dev), create_zk(dev)) == (ROLLUP, ZK)
     Settlement(dev.client, SHARD, ROLLUP).require_genuine(allows_any_chain_id=True)
-    own_id = chain_id_of(chain_id(dev), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN)
+    own_id = chain_id_of(chain_id(dev), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, protects_aliases=False)
     Settlement(dev.client, SHARD, create_rollup(dev, chain_id=own_id)).require_genuine()
-    assert chain_id_of(735_701, bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN) == ROLLUP_CHAIN_ID
+    assert chain_id_of(735_701, bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, protects_aliases=False) == ROLLUP_CHAIN_ID
     ZkContract(dev.client, SHARD, ZK).require_genuine()
     assert "0x" + Home(dev.client, SHARD).address.hex() == PAYMENTS
     for version, addresses in BRIDGES.items():

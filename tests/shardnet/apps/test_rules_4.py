@@ -13,14 +13,14 @@ from tests.shardnet.dev.support import running
 pytestmark = [pytest.mark.long, pytest.mark.e2e, pytest.mark.timeout(600)]
 RELEASE = pytest.mark.release
 OTHERS = [test_rollup.Sequencer, test_zk.Operator, test_payments.Payee, test_payments.Hub]
-AT_GENESIS = ("--rules", "4")
+BEFORE_UPGRADE = ("--rules", "3")
 
 
 def upgrade(dev):
     assert command(dev, "upgrade", "--rules", 4)[-1]["version"]["rules"] == 4
 
 
-@pytest.mark.parametrize("options", [(), pytest.param(AT_GENESIS, marks=RELEASE)], ids=["upgraded", "created"])
+@pytest.mark.parametrize("options", [BEFORE_UPGRADE, pytest.param((), marks=RELEASE)], ids=["upgraded", "created"])
 @pytest.mark.parametrize("adapter", [test_rollup.Verifier, *(pytest.param(each, marks=RELEASE) for each in OTHERS)])
 def test_application_finishes_a_waiting_transaction_and_continues(adapter, options, tmp_path, monkeypatch):
     monkeypatch.setattr("shardnet.apps.payments.payer.FIRST_LOCK_SECONDS", test_payments.LOCK_SECONDS)
@@ -40,9 +40,9 @@ def test_application_finishes_a_waiting_transaction_and_continues(adapter, optio
 
 @RELEASE
 def test_bridge_between_an_upgraded_and_a_created_network_returns_coins_and_tokens(tmp_path):
-    with bridging(tmp_path, *AT_GENESIS) as (home, _):
+    with bridging(tmp_path, *BEFORE_UPGRADE) as (home, away):
         command(home, "bridge", "send", "--amount", 2, "--to", 0, folder=tmp_path)
-        upgrade(home)
+        upgrade(away)
         token = command(home, "token", "deploy", "--from", 0)[-1]["address"]
         command(home, "bridge", "send", "--token", token, "--amount", 3, "--to", 0, folder=tmp_path)
         command(home, "bridge", "send", "--back", "--token", token, "--amount", 3, "--to", FRIEND, folder=tmp_path)

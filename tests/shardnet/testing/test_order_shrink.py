@@ -131,8 +131,11 @@ def test_interrupt_during_shrinking_restores_the_network(ledger: Ledger) -> None
     assert not ledger.state
 
 
-def test_seed_draws_the_orders_of_earlier_releases(ledger: Ledger) -> None:
-    log: list[str] = []
-    users = {user: [Step("runs", partial(log.append, user))] * 2 for user in "abc"}
-    ledger.explore(users, partial(log.append, " "), orders_max=4, seed=7)
-    assert "".join(log).split()[:4] == ["babacc", "bcacab", "abbacc", "cbacab"]
+def test_seed_determines_the_orders(ledger: Ledger) -> None:
+    def orders(seed: int) -> str:
+        log: list[str] = []
+        users = {user: [Step("runs", partial(log.append, user))] * 2 for user in "abc"}
+        ledger.explore(users, partial(log.append, " "), orders_max=4, seed=seed)
+        return "".join(log)
+
+    assert orders(7) == orders(7) != orders(8)

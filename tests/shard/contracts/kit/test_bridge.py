@@ -18,7 +18,7 @@ FRIEND = b"\x77" * 20
 class Side:
     """A chain with its gateway and lockbox. Sent messages wait in `queue`."""
 
-    def __init__(self, shard, lockbox="kit/lockbox", **parameters):
+    def __init__(self, shard, lockbox="kit/lockbox_v2", **parameters):
         self.world = World(shard=shard, **parameters)
         self.chain_id = self.world.shard.parameters.chain_id(shard)
         self.gateway = self.world.deploy("kit/gateway", address(0), bytes(32))
@@ -45,7 +45,7 @@ class Side:
 
 
 class Bridge:
-    def __init__(self, lockbox="kit/lockbox", **parameters):
+    def __init__(self, lockbox="kit/lockbox_v2", **parameters):
         self.sides = Side(0, lockbox, **parameters), Side(1, lockbox, **parameters)
         for side, other in (self.sides, self.sides[::-1]):
             assert side.lockbox.at == other.lockbox.at

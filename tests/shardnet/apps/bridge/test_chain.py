@@ -73,9 +73,9 @@ def test_chain_type_detection_raises_an_internal_rpc_error_only_if_the_node_is_s
 
 def test_url_with_a_new_api_key_identifies_the_same_bridge():
     stored = Settings("https://a:b@rpc.example/v1/old", 0, TO, confirmations=200)
-    assert stored.is_same_bridge(Settings("https://rpc.example/v1/new?key=1", 0, TO))
-    assert not stored.is_same_bridge(Settings("https://other.example/v1/old", 0, TO))
-    assert not stored.is_same_bridge(Settings(stored.url, 1, TO))
+    assert stored.has_same_options(Settings("https://rpc.example/v1/new?key=1", 0, TO))
+    assert not stored.has_same_options(Settings("https://other.example/v1/old", 0, TO))
+    assert not stored.has_same_options(Settings(stored.url, 1, TO))
 
 
 @pytest.mark.parametrize("nonsense", [None, "zz", [], {}, -1])

@@ -19,13 +19,16 @@ from tests.shardnet.apps.bridge.test_relay import COINS, FRIEND, OWNER, USER, Lo
 
 YES = bytes.fromhex("632432ef2660e01b5f5260205ff3")
 """A receiver that takes every message."""
+RISK = "warning: a stranger can take the coins that this bridge pays to contracts on other shards"
+UP = ("up", "--to", "http://x", "--shard", "1")
+unprotected = pytest.mark.parametrize("bridge", [{"protects_aliases": False}], indirect=True, ids=["unprotected"])
 CREATION = b"\x6d" + YES + bytes.fromhex("5f52600e6012f3")
 
 
 @pytest.fixture
 def bridge(monkeypatch, tmp_path, request):
     """Return a bridge whose commands run in their own folder, with a relayer that polls once."""
-    bridge = Local(holders=(0,), version=getattr(request, "param", 2))
+    bridge = Local(holders=(0,), **getattr(request, "param", {}))
     monkeypatch.setattr(command, "_chains", lambda *_: (bridge.home.chain, bridge.away.chain))
     monkeypatch.setattr(command.time, "sleep", lambda seconds: (_ for _ in ()).throw(KeyboardInterrupt))
 
@@ -83,7 +86,7 @@ def test_bridge_to_a_shard_of_the_same_network_is_refused(monkeypatch, tmp_path)
     assert f"shardnet send --data-dir {tmp_path}" in str(done.exception)
 
 
-@pytest.mark.parametrize("bridge", [1], indirect=True)
+@pytest.mark.parametrize("bridge", [{"version": 1, "protects_aliases": False}], indirect=True)
 def test_bridge_created_by_an_earlier_release_keeps_its_contracts(bridge, tmp_path):
     code = keccak256(artefact("kit/gateway_v1").bytecode).hex()
     assert code == "e64c56b7c26bb35cb9ae673428f97c6d5f70d0cf98935e842c49197dd664663d", "the gateway of release 253bf59"
@@ -106,11 +109,36 @@ def test_up_names_the_bridge_that_it_replaces(bridge):
     assert "sesame" not in output
 
 
-def test_only_a_new_bridge_that_does_not_protect_aliases_gets_a_note(bridge):
-    up = ("up", "--to", "http://x", "--name", "new")
-    assert "create another with --protect-aliases" in bridge.run(*up)
-    assert "note:" not in bridge.run(*up)
-    assert "note:" not in bridge.run(*up, "--protect-aliases")
+def lockbox_of(bridge):
+    return json.loads(bridge.run("status", "--json"))["lockbox"]
+
+
+def test_new_bridge_protects_aliases_with_and_without_the_option(bridge):
+    assert "warning" not in bridge.run(*UP, "--name", "new")
+    lockbox = lockbox_of(bridge)
+    for side in (bridge.home, bridge.away):
+        assert side.chain.read("kit/lockbox_v2", lockbox, "isAlias", FRIEND) is False
+    assert "warning" not in bridge.run(*UP, "--name", "new", "--protect-aliases")
+    assert lockbox_of(bridge) == lockbox
+
+
+@unprotected
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_unprotected_bridge_is_resumed_with_a_warning(bridge, is_interrupted):
+    bridge.send(5)
+    if is_interrupted:
+        bridge.away.chain.world = LocalChain(0).world
+    assert RISK in bridge.run(*UP, "--json")
+    assert (bridge.minted(), lockbox_of(bridge)) == (5, bridge.home.lockbox)
+
+
+@unprotected
+def test_unprotected_bridge_is_not_deployed_again_after_both_chains_are_reset(bridge, tmp_path):
+    bridge.run(*UP, "--confirmations", "7")
+    bridge.home.chain.world = LocalChain(1, Beacon(8)).world
+    bridge.away.chain.world = LocalChain(0).world
+    assert "warning" not in bridge.run(*UP)
+    assert (read_settings(tmp_path).protects_aliases, read_settings(tmp_path).confirmations) == (True, 7)
 
 
 def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, capsys):
@@ -121,14 +149,12 @@ def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, caps
     assert capsys.readouterr().out == "waiting: out\nwaiting: back\n"
 
 
-def test_bridge_that_protects_aliases_has_its_own_contracts_and_the_plain_one_stays_usable(bridge):
-    def lockbox_after(*options):
-        assert "the bridge is open" in bridge.run("up", "--to", "http://x", "--shard", "1", *options)
-        return json.loads(bridge.run("status", "--json"))["lockbox"]
-
-    assert lockbox_after() == bridge.home.lockbox
-    protecting = lockbox_after("--protect-aliases")
+@unprotected
+def test_option_opens_a_protected_bridge_and_the_unprotected_one_stays_usable(bridge):
+    bridge.run(*UP)
+    told = bridge.run(*UP, "--protect-aliases")
+    assert ("to resume it, give" in told, RISK in told) == (True, False)
     for side in (bridge.home, bridge.away):
-        assert side.chain.read("kit/lockbox_v2", protecting, "isAlias", FRIEND) is False
-    assert "--protect-aliases\n" in bridge.run("up", "--to", "http://x", "--shard", "1")
-    assert json.loads(bridge.run("status", "--json"))["lockbox"] == bridge.home.lockbox
+        assert side.chain.read("kit/lockbox_v2", lockbox_of(bridge), "isAlias", FRIEND) is False
+    assert "--protect-aliases\n" in bridge.run(*UP)
+    assert lockbox_of(bridge) == bridge.home.lockbox

@@ -10,7 +10,7 @@ from shardnet.apps.bridge import transfer
 from shardnet.apps.bridge.light import creation_arguments
 from shardnet.apps.bridge.relay import Route
 from shardnet.apps.bridge.settings import Settings
-from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Side, accumulator_slot
+from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, PROTECTING_LOCKBOX, Side, accumulator_slot
 from shardnet.apps.bridge.transfer import Transfer, send_transfer
 from shardnet.apps.bridge.witness import create_witness
 from shardnet.client.sender import NotCompleted
@@ -26,9 +26,9 @@ OWNER, RELAYER, USER = KEYS
 class Local:
     """A bridge from shard 1 of one network to shard 0 of another, or to a chain whose consensus no contract can verify."""
 
-    def __init__(self, holders=(1,), other=None, version=2):
+    def __init__(self, holders=(1,), other=None, version=2, protects_aliases=True):
         chains = LocalChain(1, Beacon(8)), LocalChain(0, other)
-        settings = Settings("", 1, "0x" + address(0).hex(), version=version)
+        settings = Settings("", 1, "0x" + address(0).hex(), version=version, protects_aliases=protects_aliases)
         self.home, self.away = Side(chains[0], chains[1].id, settings), Side(chains[1], chains[0].id, settings)
         for side, other in ((self.home, self.away), (self.away, self.home)):
             side.create(OWNER)
@@ -364,7 +364,7 @@ def test_bridge_does_not_remint_redeemed_tokens_after_the_destination_chain_reve
     assert int(bridge.token, 16) == 0
 
 
-@pytest.mark.parametrize("missing", [LOCKBOX, MODEL])
+@pytest.mark.parametrize("missing", [PROTECTING_LOCKBOX, MODEL])
 def test_nothing_is_sent_over_a_bridge_whose_owner_left_out_a_contract(monkeypatch, missing):
     create = LocalChain.create
     monkeypatch.setattr(LocalChain, "create", lambda self, key, name, values: name == missing or create(self, key, name, values))

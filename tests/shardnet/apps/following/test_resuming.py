@@ -1,6 +1,7 @@
 """The rollup that `zk start` and `rollup start` choose in a data folder that has others. The services themselves do not run."""
 
 from contextlib import ExitStack
+from unittest.mock import patch
 
 import pytest
 from click.testing import CliRunner
@@ -12,7 +13,7 @@ from shardnet.apps.zk import operator
 from shardnet.apps.zk.contract import ZkContract, creation_code
 from shardnet.apps.zk.proving.groth16 import ProvingKey
 from shardnet.apps.zk.proving.key_file import key_path, read_key, write_key
-from shardnet.cli.apps import rollup, zk
+from shardnet.cli.apps import resuming, rollup, zk
 from shardnet.cli.apps.rollup_options import announce
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import load_account
@@ -20,6 +21,7 @@ from tests.shardnet.apps.zk.lab import VERIFYING_KEY
 
 SECRET = "0x" + "5e" * 32
 OWN_OPTIONS = {"zk": "--slots 1 --exit-after 600", "rollup": "--window 30 --window-blocks 5 --bond 1000.5"}
+RISK = "warning: a stranger can take the coins that this rollup pays to contracts on other shards"
 both_kinds = pytest.mark.parametrize("kind", OWN_OPTIONS)
 
 
@@ -29,19 +31,36 @@ class Folder:
     def __init__(self, dev, path):
         self.dev, self.path = dev, path
         self.new_version, self.keys_made = 2, 0
-        self.address = self.version = self.errors = self.note = self.output = self.shard = None
+        self.address = self.version = self.errors = self.output = self.shard = None
 
     def start(self, kind, options=""):
         words = ["start", *options.split(), "--port", "0", "--rpc", self.dev.url, "--data-dir", str(self.path)]
         done = CliRunner().invoke({"zk": zk.zk, "rollup": rollup.rollup}[kind], words, catch_exceptions=False)
         assert done.exit_code == 0, done.output
         (self.path / "rollups" / self.address).mkdir(parents=True, exist_ok=True)
-        self.errors, _, self.note = done.stderr.partition("note: ")
+        self.errors = done.stderr
         self.output = done.stdout
         return self.address
 
     def funded(self, kind, options):
         self.start(kind, options)
+        return self.fund()
+
+    def unprotected(self, kind, options):
+        """Create a rollup as releases up to 0.10.0 did without --protect-aliases."""
+        with patch.object(resuming, "choose_options", lambda client, folder, given, *_: given):
+            return self.start(kind, options)
+
+    def is_protected(self, kind, address):
+        contract = {"zk": ZkContract, "rollup": Settlement}[kind](self.dev.client, 0, address)
+        contract.require_genuine()
+        return contract.protects_aliases()
+
+    def forget(self, address):
+        (self.path / "rollups" / address).rmdir()
+        (self.path / "rollups" / f"{address}.url").unlink(missing_ok=True)
+
+    def fund(self):
         client = Client(self.dev.url)
         ShardClient(client, self.shard).call("anvil_setBalance", self.address, hex(5 * COIN))
         client.close()
@@ -78,7 +97,7 @@ def test_omitted_options_resume_the_stopped_rollup_with_coins(folder, kind):
     assert (folder.start(kind, options), folder.errors) == (old, "")
     for given in ("", "--from 1", OWN_OPTIONS[kind]):
         assert folder.start(kind, given) == old
-        assert folder.errors == f"resuming rollup {old}, which holds 5 coins, with {options}\n"
+        assert folder.errors == f"resuming rollup {old}, which holds 5 coins, with {options} --protect-aliases\n"
 
 
 @both_kinds
@@ -88,7 +107,7 @@ def test_changed_option_starts_a_second_rollup_and_says_how_to_resume_the_first(
     for action in ("creating a new rollup", "running rollup"):
         assert folder.start(kind, "--from 0") != old
         assert folder.errors.startswith(f"warning: {action}")
-        assert folder.errors.endswith(f"rollup {old} of this data folder holds 5 coins: to resume it, give {options}\n")
+        assert folder.errors.endswith(f"rollup {old} of this data folder holds 5 coins: to resume it, give {options} --protect-aliases\n")
 
 
 def test_running_rollup_and_ambiguous_options_lead_to_a_new_rollup_with_warnings(folder):
@@ -156,39 +175,62 @@ def test_rollup_of_the_first_circuit_is_resumed_from_its_key_alone_and_named_if_
 
 
 @both_kinds
-def test_only_a_new_rollup_that_does_not_protect_aliases_gets_a_note(folder, kind):
-    folder.start(kind, OWN_OPTIONS[kind])
-    assert folder.note.endswith("create another with --protect-aliases\n")
-    assert "--protect-aliases" not in folder.output
-    for options in (OWN_OPTIONS[kind], f"{OWN_OPTIONS[kind]} --protect-aliases"):
-        folder.start(kind, options)
-        assert folder.note == ""
+def test_new_rollup_protects_aliases_with_and_without_the_option(folder, kind):
+    new = folder.start(kind, OWN_OPTIONS[kind])
+    assert (folder.is_protected(kind, new), folder.errors) == (True, "")
+    assert (folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases"), folder.errors) == (new, "")
 
 
-def test_rollup_that_protects_aliases_has_its_own_address_and_chain_id_and_is_resumed(folder):
-    plain = folder.start("rollup", "--from 1")
-    protecting = folder.funded("rollup", "--from 1 --protect-aliases")
-    settlements = [Settlement(folder.dev.client, 0, each) for each in (plain, protecting)]
-    assert settlements[0].terms.chain_id != settlements[1].terms.chain_id
-    for each in settlements:
-        each.require_genuine()
+@both_kinds
+def test_unprotected_rollup_is_resumed_with_a_warning(folder, kind):
+    old = folder.unprotected(kind, OWN_OPTIONS[kind])
+    assert not folder.is_protected(kind, old)
+    folder.forget(old)  # The first start was interrupted after the deployment.
+    assert folder.start(kind, f"{OWN_OPTIONS[kind]} --json") == old
+    assert folder.errors.startswith(RISK)
+    folder.fund()
+    assert folder.start(kind) == old
+    assert folder.errors.startswith(f"resuming rollup {old}, which holds 5 coins, with --from 0 --on 0 {OWN_OPTIONS[kind]}\n{RISK}")
+
+
+@both_kinds
+def test_option_runs_a_protected_rollup_beside_the_unprotected_one(folder, kind):
+    old = folder.unprotected(kind, OWN_OPTIONS[kind])
+    folder.fund()
+    new = folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases")
+    assert folder.is_protected(kind, new)
+    assert folder.errors.endswith(f"{old} of this data folder holds 5 coins: to resume it, give --from 0 --on 0 {OWN_OPTIONS[kind]}\n")
+    assert folder.start(kind, OWN_OPTIONS[kind]) == old
+    assert folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases") == new
+
+
+@both_kinds
+def test_unprotected_rollup_that_the_folder_never_ran_does_not_displace_its_own(folder, kind):
+    own = folder.start(kind, OWN_OPTIONS[kind])
+    folder.forget(folder.unprotected(kind, OWN_OPTIONS[kind]))
+    assert (folder.start(kind, OWN_OPTIONS[kind]), folder.errors) == (own, "")
+
+
+def test_frozen_unprotected_rollup_is_not_resumed(folder, monkeypatch):
+    old = folder.unprotected("zk", "--slots 1")
+    folder.fund()
+    read = zk._read_stored
+    monkeypatch.setattr(zk, "_read_stored", lambda *arguments: read(*arguments)._replace(is_frozen=True))
+    assert folder.is_protected("zk", folder.start("zk", "--slots 1"))
+    assert f"{old} of this data folder holds 5 coins: it is frozen" in folder.errors
+
+
+def test_protected_rollup_has_its_own_chain_id_and_knows_aliases(folder):
+    plain = folder.unprotected("rollup", "--from 1")
+    protecting = folder.start("rollup", "--from 1 --protect-aliases")
+    assert len({Settlement(folder.dev.client, 0, each).terms.chain_id for each in (plain, protecting)}) == 2
     call = {"to": protecting, "data": "0x" + artefact("kit/rollup_v2").call("isAlias", (plain,)).hex()}
     assert int(folder.dev("eth_call", call, "latest"), 16) == 0
-    assert folder.start("rollup") == protecting
-    assert folder.errors.endswith("--bond 10 --protect-aliases\n")
 
 
-def test_zk_rollup_with_a_stored_key_gets_the_released_address_unless_it_protects_aliases(folder):
+def test_both_kinds_of_zk_rollup_use_the_stored_key(folder):
     write_key(folder.path / "rollups", 1, ProvingKey([], [], b"", b"", b"", list(VERIFYING_KEY)))
-    plain = folder.funded("zk", "--slots 1 --from 1")
+    plain = folder.unprotected("zk", "--slots 1 --from 1")
     protecting = folder.start("zk", "--slots 1 --from 1 --protect-aliases")
-    assert f"{plain} of this data folder holds 5 coins: to resume it, give --from 1 --on 0 --slots 1 --exit-after 3600\n" in folder.errors
     for address, name in ((plain, "kit/zk_rollup"), (protecting, "kit/zk_rollup_v2")):
         assert address == created_address(bytes(32), creation_code(TEST_ACCOUNTS[1].address, 1, 3600, VERIFYING_KEY, name=name))
-        ZkContract(folder.dev.client, 0, address).require_genuine()
-
-
-def test_zk_rollup_that_protects_aliases_is_resumed_without_the_option(folder):
-    protecting = folder.funded("zk", "--slots 1 --protect-aliases")
-    assert folder.start("zk") == protecting
-    assert folder.errors.endswith("--exit-after 3600 --protect-aliases\n")

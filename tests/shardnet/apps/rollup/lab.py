@@ -20,7 +20,7 @@ class Lab:
     """A rollup whose blocks the test builds, posts and challenges. Each shard block takes one second."""
 
     def __init__(
-        self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2, name="kit/rollup", **parameters
+        self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2, name="kit/rollup_v2", **parameters
     ):
         self.world = World(codes, engine=engine, rules_version=rules_version, replay_gas=GAS, **parameters)
         self.ledger = Ledger(MemoryDatabase(), CHAIN_ID, GAS, has_fee_floor=rules_version > 2)

@@ -12,9 +12,7 @@ from tests.shard.contracts.kit.world import PLANTED
 def main():
     versions = [*FILES.values(), *(path.stem for path in PLANTED.glob("*.json"))]
     parser = argparse.ArgumentParser(prog=f"python -m {__package__}", description=__doc__)
-    parser.add_argument(
-        "contract", choices=versions, metavar="CONTRACT", help="the name of its source file, such as pool_v2, or of a planted bug"
-    )
+    parser.add_argument("contract", choices=versions, metavar="CONTRACT", help="a file name, such as pool_v2, or a planted bug")
     parser.add_argument("--first-seed", type=int, default=0, help="the seed of the first walk (default: 0)")
     parser.add_argument("--seeds", type=int, default=100, help="the number of walks (default: 100)")
     parser.add_argument("--steps", type=int, default=100, help="the length of each walk (default: 100)")

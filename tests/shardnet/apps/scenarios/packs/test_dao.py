@@ -15,7 +15,7 @@ release = pytest.mark.release
         ("whale=42", "it needed more votes for it than against it"),
         pytest.param("support_percent=0", "The grant gets the votes of 0 holders", marks=release),
         pytest.param("quorum_bp=9000", "missed the quorum of 90 %: only 82 of 96 locked tokens voted", marks=release),
-        pytest.param("quorum_min=43", "only 42 of the 43 votes in favour that it needed", marks=release),
+        pytest.param("quorum_min=43", "only 42 of the 43 votes that it needed", marks=release),
         pytest.param("grant=52.5", "it asks for more than the treasury holds", marks=release),
     ],
 )
