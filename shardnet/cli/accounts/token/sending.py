@@ -11,7 +11,7 @@ import click
 from primitives.errors import UserError
 from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
-from shardnet.cli.accounts.token.twins import warn_of_different_copies
+from shardnet.cli.accounts.token.twins import require_equal_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
@@ -66,7 +66,7 @@ def send(
     check_shards(client, {"--shard": shard, "--to-shard": to_shard})
     asset = open_token(client, contract, shard) if number is None else nft_contract(client, contract)
     asset.require_same_code([shard, to_shard])
-    warn_of_different_copies(client, contract, [shard, to_shard])
+    require_equal_copies(client, contract, [shard, to_shard])
     if number is None and asset.is_nft():
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
     holder = str(load_account(key).address)

@@ -1,4 +1,4 @@
-"""Warns if the contracts at a token's address are visibly different tokens.
+"""Detects that the contracts at a token's address are visibly different tokens.
 
 A token trusts whatever has its address on another shard. Equal code does not show that two copies are twins, because a name is in storage,
 and the commands ignore immutables. The explorer compares the same values (docs/guide/tokens.md#check-a-token).
@@ -6,7 +6,7 @@ and the commands ignore immutables. The explorer compares the same values (docs/
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import click
 
@@ -23,19 +23,31 @@ _SHOWN_CHARACTERS_MAX = 40
 _WORD_BYTES = 32
 
 
+def require_equal_copies(client: Client, address: str, shards: Sequence[int]) -> None:
+    """Raise UserError if the copy on one of `shards` differs from that of the first."""
+    if problem := next(_differences(client, address, shards), None):
+        raise UserError(f"{problem}, and a transfer would turn one into the other: keep the tokens on their shard")
+
+
 def warn_of_different_copies(client: Client, address: str, shards: Sequence[int]) -> None:
     """Warn on stderr of each of `shards` whose copy differs from that of the first. A failed request is only a warning too."""
     try:
         with handling(UserError):
-            first, *others = (_read_getters(ShardClient(client, shard), address) for shard in shards)
+            problems = list(_differences(client, address, shards))
     except UserError as error:
         click.echo(f"warning: the copies of {address} could not be compared, so compare them in the explorer: {error}", err=True)
         return
+    for problem in problems:
+        click.echo(f"warning: {problem}, and a transfer turns one into the other: do not trust either", err=True)
+
+
+def _differences(client: Client, address: str, shards: Sequence[int]) -> Iterator[str]:
+    """Yield a description of each copy on `shards` that differs from the first."""
+    first, *others = (_read_getters(ShardClient(client, shard), address) for shard in shards)
     for shard, other in zip(shards[1:], others, strict=True):
         differences = [f"{name} {_show(first[name])} and {_show(other[name])}" for name in _GETTERS if first[name] != other[name]]
         if differences:
-            problem = f"{address} holds different tokens on shards {shards[0]} and {shard} ({'; '.join(differences)})"
-            click.echo(f"warning: {problem}, and a transfer turns one into the other: do not trust either", err=True)
+            yield f"{address} holds different tokens on shards {shards[0]} and {shard} ({'; '.join(differences)})"
 
 
 def _read_getters(rpc: ShardClient, address: str) -> dict[str, bytes]:
