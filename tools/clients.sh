@@ -53,8 +53,8 @@ install_part() {
 }
 
 parts=(wallets tests/shardnet/dev/projects/hardhat docs/wallets/hardhat)
-# The applications that the adapters must run unchanged.
-parts+=(tests/shardnet/adapters/project @hyperlane-xyz/core@5.3.0 @hyperlane-xyz/core@5.8.0)
+# The compiler of the adapters, and the applications that they must run unchanged.
+parts+=(tools/adapters tests/shardnet/adapters/project @hyperlane-xyz/core@5.3.0 @hyperlane-xyz/core@5.8.0)
 
 # Hardhat 3 and prool need Node 22. If the system's is older, it comes from conda-forge.
 node22=$PWD/.venv/node22

@@ -1,4 +1,8 @@
-"""Runs the solc of `make clients` on sources of the kit. Paths are relative to the kit."""
+"""Runs the compilers of `make npm-clients` on sources of the kit. Paths are relative to the kit.
+
+The adapters have their own solc, which package.json in this folder pins, because another version would change their code and addresses.
+Everything else uses the solc of the root folder, which is the version that new projects get.
+"""
 
 from __future__ import annotations
 
@@ -8,11 +12,14 @@ import posixpath
 import re
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).parents[2]
 KIT = ROOT / "shardnet" / "kit"
+ADAPTER_PROJECT = Path(__file__).parent
+"""The npm project that holds the adapters' compiler."""
 Artifact = dict[str, Any]
 _SETTINGS = {
     "evmVersion": "cancun",
@@ -42,16 +49,30 @@ def source_hash(*inputs: object) -> str:
     return hashlib.sha256(json.dumps([_SETTINGS, *inputs]).encode()).hexdigest()
 
 
-def compile_contracts(paths: list[str], sources: dict[str, str], **changes: object) -> dict[str, Artifact]:
+def adapter_solc_version() -> str:
+    """Return the version of solc that compiles the adapters. It need not be installed."""
+    return str(json.loads((ADAPTER_PROJECT / "package.json").read_text())["devDependencies"]["solc"])
+
+
+def run_solc(sources: dict[str, str], settings: Mapping[str, object], project: Path = ADAPTER_PROJECT) -> dict[str, Any]:
+    """Compile with the solc of an npm project, and return the output by file and contract. Exit on an error."""
+    # Node.js would silently take the solc of a parent folder.
+    if not (project / "node_modules" / "solc").exists():
+        sys.exit(f"solc is not installed in {project}: run `make npm-clients`")
+    request = {"language": "Solidity", "sources": {path: {"content": text} for path, text in sources.items()}, "settings": settings}
+    command = ["node", str(KIT / "solc.cjs"), "--standard-json"]
+    output = json.loads(subprocess.check_output(command, input=json.dumps(request), cwd=project, text=True))
+    if errors := [each["formattedMessage"] for each in output.get("errors", ()) if each["severity"] == "error"]:
+        sys.exit("\n".join(errors))
+    return dict(output["contracts"])
+
+
+def compile_contracts(paths: list[str], sources: dict[str, str], project: Path = ADAPTER_PROJECT, **changes: object) -> dict[str, Artifact]:
     """Compile the contract after which each file is named, and return the artifacts by name. `changes` are settings. Exit on an error."""
     names = {path: Path(path).stem for path in paths}
     settings = _SETTINGS | changes | {"outputSelection": {path: {name: _OUTPUTS} for path, name in names.items()}}
-    request = {"language": "Solidity", "sources": {path: {"content": text} for path, text in sources.items()}, "settings": settings}
-    command = ["node", str(KIT / "solc.cjs"), "--standard-json"]
-    output = json.loads(subprocess.run(command, input=json.dumps(request), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout)
-    if errors := [each["formattedMessage"] for each in output.get("errors", ()) if each["severity"] == "error"]:
-        sys.exit("\n".join(errors))
-    return {name: _artifact(name, output["contracts"][path][name]) for path, name in names.items()}
+    contracts = run_solc(sources, settings, project)
+    return {name: _artifact(name, contracts[path][name]) for path, name in names.items()}
 
 
 def _artifact(name: str, output: dict[str, Any]) -> Artifact:

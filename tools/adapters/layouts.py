@@ -1,17 +1,16 @@
 """Write the storage layouts of the adapters, from which the search over states locates their history.
 
-Run `python -m tools.adapters.layouts` after a change to an adapter. It needs the solc of `make clients`, but generates no code.
+Run `python -m tools.adapters.layouts` after a change to an adapter. It needs `make npm-clients`, but generates no code.
 """
 
 from __future__ import annotations
 
 import json
-import subprocess
 from typing import Any
 
 from shardnet.client.abis.adapters import adapter_builds
 from shardnet.dev.exploring.merging.adapters import LAYOUTS
-from tools.adapters.compiler import KIT, ROOT, read_sources
+from tools.adapters.compiler import KIT, read_sources, run_solc
 
 _STRUCTS = {"struct JobStore.Record": "Record", "struct JobStore.Content": "Content"}
 
@@ -20,16 +19,11 @@ def generate() -> str:
     """Return the JSON text with the variables of each adapter, and the members of the structs that hold a job."""
     names = [*(build.contract.name for build in adapter_builds()), "HyperlaneTreeHook"]
     paths = {name: next(KIT.glob(f"contracts/adapters/**/{name}.sol")).relative_to(KIT).as_posix() for name in names}
-    request = {
-        "language": "Solidity",
-        "sources": {path: {"content": text} for path, text in read_sources(list(paths.values()), {}).items()},
-        "settings": {"evmVersion": "cancun", "outputSelection": {path: {name: ["storageLayout"]} for name, path in paths.items()}},
-    }
-    command = ["node", str(KIT / "solc.cjs"), "--standard-json"]
-    output = json.loads(subprocess.run(command, input=json.dumps(request), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout)
+    settings = {"evmVersion": "cancun", "outputSelection": {path: {name: ["storageLayout"]} for name, path in paths.items()}}
+    contracts = run_solc(read_sources(list(paths.values()), {}), settings)
     layouts = {}
     for name, path in paths.items():
-        layout = output["contracts"][path][name]["storageLayout"]
+        layout = contracts[path][name]["storageLayout"]
         types = layout["types"]
         layouts[name] = _places(layout["storage"], types)
         layouts |= {_STRUCTS[each["label"]]: _places(each["members"], types) for each in types.values() if each["label"] in _STRUCTS}

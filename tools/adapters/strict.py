@@ -15,9 +15,10 @@ from pathlib import Path
 from shard.contracts.artefacts import signature_hash
 from shard.operations import CODE_BYTES_MAX
 from tools.adapters.compiler import KIT, Artifact, compile_contracts, read_sources, source_hash
-from tools.adapters.files import artifact_files, code_constant, default_address, solidity_header
+from tools.adapters.files import artifact_file, artifact_path, code_constant, default_address, solidity_header
 from tools.adapters.table import STRICT, StrictAdapter
 
+_HEADER = solidity_header("build_adapters")
 _SIZE_LIMITS = {"deployedBytecode": CODE_BYTES_MAX, "bytecode": 2 * CODE_BYTES_MAX}
 
 
@@ -37,7 +38,7 @@ def generate_strict(standard: str, *, reuses: bool = True) -> dict[Path, str]:
     sources = read_sources(paths, {constants: _addresses_source(modules)})
     hash = source_hash(asdict(adapter), modules, sources)
     artifact = stored.get(hash) or {"sourceHash": hash} | _assemble(adapter, modules, _compile(paths, sources))
-    files = artifact_files(artifact)
+    files = artifact_file(artifact)
     files[KIT / "contracts" / "testing" / "adapters" / f"{adapter.name}Code.sol"] = _forge_source(artifact)
     if modules:
         files[KIT / constants] = _addresses_source(modules)
@@ -47,7 +48,7 @@ def generate_strict(standard: str, *, reuses: bool = True) -> dict[Path, str]:
 def _stored_artifacts(adapter: StrictAdapter) -> dict[str, Artifact]:
     """Return the artifacts of the last build by the hash of their inputs."""
     try:
-        artifact = json.loads((KIT / "compiled" / f"{adapter.name}.json").read_text())
+        artifact = json.loads(artifact_path(adapter.name).read_text())
     except (FileNotFoundError, json.JSONDecodeError):
         return {}
     return {each["sourceHash"]: each for each in (artifact, *artifact["modules"])}
@@ -94,14 +95,14 @@ def _constant_name(artifact: Artifact) -> str:
 
 def _addresses_source(modules: list[Artifact]) -> str:
     lines = [f"address constant {_constant_name(each)} = {default_address(each)};\n" for each in modules]
-    return solidity_header("0.8.28") + "\n" + "".join(lines)
+    return _HEADER + "\n" + "".join(lines)
 
 
 def _forge_source(artifact: Artifact) -> str:
     constants = "".join(code_constant(_constant_name(each), each) for each in (artifact, *artifact["modules"]))
     modules = _array_function("modules", "bytes", [f"{_constant_name(each)}_CODE" for each in artifact["modules"]])
     roles = _array_function("roles", "string", [json.dumps(each["role"]) for each in artifact["satellites"]])
-    return f"""{solidity_header("0.8.22")}
+    return f"""{_HEADER}
 library {artifact["contractName"]}Code {{
     function creationCode() internal pure returns (bytes memory) {{
         return {_constant_name(artifact)}_CODE;

@@ -25,10 +25,9 @@ _SHARED_TEMPLATE = PACKAGE / "template-shared"
 _WORKFLOW = Path(".github/workflows/shardnet.yml")
 _HIDDEN = ("github", "gitignore", "npmrc")
 """Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
-_NAME_CLASHES = "docs/reference/versions.md#clashes-of-names"
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
-    "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
+    "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.39",
     KIT_FOLDER.as_posix(): "to update the kit, delete this folder and run init again",
 }
 
@@ -59,7 +58,7 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         files = {name: source for name, source in files.items() if not name.is_relative_to(KIT_FOLDER)}
         kept = [*(name for name in kept if name in files), KIT_FOLDER]
     written = [name for name, source in files.items() if not os.path.lexists(folder / name) and _create(folder / name, source)]
-    for note in _kit_notes(folder, written, kept):
+    for note in _kit_notes(folder, kept):
         click.echo(f"note: {printable(note)}", err=True)
     commands = list(_next_commands(folder))
     if as_json:
@@ -86,21 +85,13 @@ def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
                 yield target / (f".{name}" if name.partition("/")[0] in _HIDDEN else name), source
 
 
-def _kit_notes(folder: Path, written: list[Path], kept: list[Path]) -> Iterator[str]:
+def _kit_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
     """Yield the problems that an existing project may have with the kit."""
-    if _updates_kit(folder, written):
-        yield f"if your Solidity no longer compiles with this kit, see shardnet's {_NAME_CLASHES}"
     settings = folder / "foundry.toml"
     if KIT_FOLDER not in kept and strict_invariants.is_unset(settings):
         yield strict_invariants.UNSET_NOTE
     if note := strict_invariants.permission_note(settings):
         yield note
-
-
-def _updates_kit(folder: Path, written: list[Path]) -> bool:
-    """Return whether the kit is among the `written` files of a project whose settings already named it."""
-    settings = [folder / name for name in ("foundry.toml", "remappings.txt", "package.json") if Path(name) not in written]
-    return KIT_FOLDER / "package.json" in written and any(path.is_file() and b"shardnet-kit" in path.read_bytes() for path in settings)
 
 
 def _is_copy(path: Path, source: Path) -> bool:

@@ -1,4 +1,4 @@
-// The entry point for tests and scripts on Node.js 20 or later. It starts a network, or connects to a running one.
+// The entry point for tests and scripts on Node.js 20.10 or later. It starts a network, or connects to a running one.
 import type {
   Abi, Account, Chain, Client, Hash, Hex, HttpTransport, PublicActions, TestActions, TestRpcSchema, WalletActions,
 } from "viem";

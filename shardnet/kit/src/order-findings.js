@@ -28,7 +28,7 @@ export async function find(closures, session, run, options, show) {
   const isComplete = report.ending === "complete";
   const lines = [...report.summary.map(printable), ...(isComplete ? futileSteps(run, closures, report) : [])];
   const asserts = [];
-  for (const moves of report.asserts ?? []) {
+  for (const moves of report.asserts) {
     asserts.push(await replay(run, moves));
     lines.push(assertCaution(run, asserts.at(-1), moves.length, report.readsTime && !closures.advancesClock));
   }

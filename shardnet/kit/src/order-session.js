@@ -1,25 +1,20 @@
 // Tells `dev` that a search is running, and prints the cautions that `dev` finds, as shardnet.testing.orders.session does in Python.
 import { createClient, http } from "viem";
 import { printable } from "./errors.js";
-import { nodeError, rpc } from "./rpc.js";
-
-const METHOD_NOT_FOUND = -32601;
+import { rpc } from "./rpc.js";
 
 /** Return the error for a scenario that the search over states cannot run. */
 export const refusal = (reason) => new Error(`search: "states" cannot run, because ${printable(reason)}: use search: "delays".`);
 
-/** Return the id of a session in `dev`, or null if its release has none. If this process dies, `dev` reverts to `snapshot`. */
+/** Return the id of a session in `dev`. If this process dies, `dev` reverts to `snapshot`. */
 export async function beginSession(client, snapshot, searchesStates) {
-  const begun = await rpc(client, "dev_beginExploring", snapshot, searchesStates ? "states" : "orders").catch((error) => {
-    if (nodeError(error)?.code !== METHOD_NOT_FOUND) throw error;
-    return searchesStates ? { refusal: "this release of shardnet dev lacks it" } : { id: null };
-  });
+  const begun = await rpc(client, "dev_beginExploring", snapshot, searchesStates ? "states" : "orders");
   if (begun.refusal) throw refusal(begun.refusal);
   if (searchesStates && client.transport?.type === "http") guard(client.transport.url, begun.id).catch(() => {});
   return begun.id;
 }
 
-/** End a session, and print its cautions. */
+/** End a session, and print its cautions. `id` is null if the session has not begun. */
 export async function endSession(client, id) {
   if (id === null) return;
   for (const caution of await rpc(client, "dev_endExploring", id)) console.warn(`Caution: ${printable(caution)}`);

@@ -71,9 +71,9 @@ export class ClosureRunner {
       failFast: Boolean(failFast),
       secondsMax,
       megabytesMax,
-      // An older `dev` rejects fields that it does not know, so these appear only when they are needed.
-      ...(this.advancesClock && { advanceClock: true, statesMax: options.advanceClock ? null : CLOCK_STATES_MAX }),
-      ...(options.mergeAdapterStates && { mergeAdapterStates: true }),
+      advanceClock: Boolean(this.advancesClock),
+      statesMax: this.advancesClock && !options.advanceClock ? CLOCK_STATES_MAX : null,
+      mergeAdapterStates: Boolean(options.mergeAdapterStates),
     };
   }
 

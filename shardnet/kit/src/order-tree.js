@@ -4,7 +4,7 @@
 import { hexToNumber, keccak256, slice, stringToHex } from "viem";
 import { weighted } from "./order-forced.js";
 
-/** Return a function that picks one of several moves at random. A seed picks the same ones in every release. */
+/** Return a function that picks one of several moves at random. A seed always picks the same ones. */
 export function chooser(seed) {
   let draws = 0;
   return (choices) => choices[hexToNumber(slice(keccak256(stringToHex(`${seed} ${draws++}`)), 0, 4)) % choices.length];

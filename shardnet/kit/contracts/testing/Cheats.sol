@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.22;
+pragma solidity >=0.8.22 <0.10.0;
 
 // Forge's cheatcodes, for projects without forge-std. This is the same contract as forge-std's `vm`.
 Cheats constant cheats = Cheats(address(uint160(uint256(keccak256("hevm cheat code")))));

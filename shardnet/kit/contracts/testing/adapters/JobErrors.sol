@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.22;
+pragma solidity >=0.8.22 <0.10.0;
 
 /// The reasons of failed jobs that `IAdapter` does not declare. Forge decodes only the errors that it has compiled.
 interface JobErrors {

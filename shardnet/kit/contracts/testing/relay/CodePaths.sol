@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.22;
+pragma solidity >=0.8.22 <0.10.0;
 
 import {cheats} from "../Cheats.sol";
 
@@ -40,7 +40,7 @@ library CodePaths {
                 mstore(pending, sub(mload(pending), 3))
             }
             while (offset < code.length) {
-                (uint8 opcode, uint256 value, uint256 next) = at(code, offset);
+                (uint8 opcode, uint256 value, uint256 next) = instructionAt(code, offset);
                 if (opcode == 0 || opcode == JUMP || opcode == RETURN || opcode >= REVERT) break;
                 if (opcode == EXTCODESIZE) hasCheck = true;
                 if (next - offset == tagSize && value < code.length && uint8(code[value]) == JUMPDEST) {
@@ -62,14 +62,14 @@ library CodePaths {
     function entryOf(bytes memory code, uint32 selector) internal pure returns (uint256 fallbackEntry) {
         if (selector != 0 && selector <= 0xffff) return 0;
         for (uint256 offset; offset < code.length;) {
-            (uint8 opcode, uint256 value, uint256 next) = at(code, offset);
-            (uint8 following,,) = at(code, next);
+            (uint8 opcode, uint256 value, uint256 next) = instructionAt(code, offset);
+            (uint8 following,,) = instructionAt(code, next);
             if (opcode == CALLDATASIZE && following == LT && fallbackEntry == 0) {
-                (following,,) = at(code, next + 1);
+                (following,,) = instructionAt(code, next + 1);
                 fallbackEntry = following == ISZERO ? branch(code, next + 2, false) : branch(code, next + 1, true);
                 if (selector == 0) break;
             } else if (value == selector && selector != 0 && following != GT) {
-                if (following == DUP2) (following,,) = at(code, ++next);
+                if (following == DUP2) (following,,) = instructionAt(code, ++next);
                 return following == EQ || following == SUB ? branch(code, next + 1, following == EQ) : 0;
             }
             offset = next;
@@ -78,22 +78,22 @@ library CodePaths {
 
     /// Return the offset that follows the conditional jump at `offset`, or zero if there is no such jump.
     function branch(bytes memory code, uint256 offset, bool isTaken) private pure returns (uint256) {
-        (, uint256 destination, uint256 next) = at(code, offset);
-        (uint8 opcode,,) = at(code, next);
+        (, uint256 destination, uint256 next) = instructionAt(code, offset);
+        (uint8 opcode,,) = instructionAt(code, next);
         return opcode != JUMPI ? 0 : isTaken ? destination : next + 1;
     }
 
     /// Return the size of the instructions that push a destination. Solidity uses one size throughout.
     function tagSizeOf(bytes memory code) private pure returns (uint256 size) {
         for (uint256 offset; offset < code.length; offset += size) {
-            (uint8 opcode,, uint256 next) = at(code, offset);
+            (uint8 opcode,, uint256 next) = instructionAt(code, offset);
             if ((opcode == JUMP || opcode == JUMPI) && size > 1) break;
             size = next - offset;
         }
     }
 
     /// Return the instruction at `offset`, the value that it pushes, and the offset of the next one.
-    function at(bytes memory code, uint256 offset) private pure returns (uint8 opcode, uint256 value, uint256 next) {
+    function instructionAt(bytes memory code, uint256 offset) private pure returns (uint8 opcode, uint256 value, uint256 next) {
         assembly ("memory-safe") {
             opcode := byte(0, mload(add(add(code, 32), offset)))
             next := add(offset, 1)

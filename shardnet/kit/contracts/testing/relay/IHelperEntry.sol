@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.22;
+pragma solidity >=0.8.22 <0.10.0;
 
 import {Log} from "../Cheats.sol";
 
@@ -8,6 +8,7 @@ interface IHelperEntry {
     function shardnetSlots(bytes32[] memory slots) external view returns (bytes32[] memory);
     function shardnetNetwork() external view returns (bytes memory);
     function shardnetSetNetwork(bytes calldata network) external;
+    function shardnetHasUnhookedChange(bytes calldata accesses) external view returns (bool);
 
     // The functions of the same names in the library `Forge` describe these.
     function shardnetStart(uint256 shardCount) external payable;

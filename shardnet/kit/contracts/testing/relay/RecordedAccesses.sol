@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.22;
+pragma solidity >=0.8.22 <0.10.0;
 
 import {cheats} from "../Cheats.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";

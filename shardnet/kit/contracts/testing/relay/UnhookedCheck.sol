@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.24;
+pragma solidity >=0.8.22 <0.10.0;
 
 import {cheats} from "../Cheats.sol";
 import {Cheating, CodePaths} from "./CodePaths.sol";
-import {HelperEntry} from "./HelperEntry.sol";
+import {IHelperEntry} from "./IHelperEntry.sol";
 import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
 
-/// `HelperEntry` as it is compiled, with the check of code that has no hooks: libraries, constructors, fallbacks and other contracts.
-/// The check has its own files, because the released ones may not import a new name.
-contract CheckedEntry is HelperEntry {
+/// The part of `HelperEntry` that checks code without hooks: libraries, constructors, fallbacks and other contracts.
+abstract contract UnhookedCheck is IHelperEntry {
     /// The key in `RelayMemo` of the running calls that can change accounts, with one bit for each depth.
     bytes32 private constant CHEATING_CALLS = "cheating calls";
     /// The kinds of accesses. Those below `CREATE` are calls.
