@@ -1,23 +1,17 @@
-from functools import partial
-
 import pytest
 
-from shardnet.testing import start_network
-from tests.shardnet.adapters.applications import built_project
-from tests.shardnet.adapters.support import STANDARDS
+from tests.shardnet.adapters.support import adapter_network
 
 
 @pytest.fixture(scope="package")
 def shared_network():
-    with start_network(shards=3, args=["--quiet"], folder=built_project(), adapters=["layerzero", "hyperlane", "erc7786"]) as network:
+    with adapter_network() as network:
         yield network
 
 
 @pytest.fixture(scope="package")
 def shared_strict_network():
-    """Yield a network whose `adapter` returns strict adapters by default."""
-    with start_network(shards=3, args=["--quiet"], folder=built_project(), adapters=[f"{each}:strict" for each in STANDARDS]) as network:
-        network.adapter = partial(network.adapter, strict=True)
+    with adapter_network(is_strict=True) as network:
         yield network
 
 

@@ -1,13 +1,16 @@
 """Encodes the standards' parameters, and sets up the applications of project/."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from enum import IntEnum
+from functools import partial
 
 import pytest
 
 from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
-from shardnet.testing import Adapter, Contract, Deployed, Network, Transaction
-from tests.shardnet.adapters.applications import PUBLISHED
+from shardnet.testing import Adapter, Contract, Deployed, Network, Transaction, start_network
+from tests.shardnet.adapters.applications import PUBLISHED, built_project
 
 STANDARDS = ("layerzero", "hyperlane", "erc7786")
 NOBODY = "0x" + "00" * 20
@@ -140,3 +143,13 @@ def oft_round_trip(network: Network, after_first_send=lambda: None) -> None:
     assert [here.read.balanceOf(bob) for here in token.on] == [4 * COIN, 2 * COIN, COIN]
     assert [here.read.totalSupply() for here in token.on] == [94 * COIN, 102 * COIN, 104 * COIN]
     assert network.jobs() == []
+
+
+@contextmanager
+def adapter_network(*options: str, is_strict: bool = False) -> Iterator[Network]:
+    """Yield three shards with an adapter for each standard. If those are strict, `adapter` returns strict ones by default."""
+    adapters = [f"{each}:strict" if is_strict else each for each in STANDARDS]
+    with start_network(shards=3, args=["--quiet", *options], folder=built_project(), adapters=adapters) as network:
+        if is_strict:
+            network.adapter = partial(network.adapter, strict=True)
+        yield network

@@ -9,11 +9,13 @@ from shard.operations import CODE_BYTES_MAX
 from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_builds, kit_contracts
 from shardnet.client.adapters.directory import default_address, directory_address
 from shardnet.client.adapters.placements import STANDARDS
-from tests.e2e.clients import PACKAGES, require_installed
+from tests.e2e.clients import require_installed
 from tools.adapters import strict
-from tools.adapters.compiler import KIT
+from tools.adapters.compiler import ADAPTER_PROJECT, KIT, adapter_solc_version, run_solc
 from tools.adapters.table import STRICT
 from tools.build_adapters import HASHES, basic_hashes, generate_basic
+
+SOLC = ADAPTER_PROJECT / "node_modules" / "solc"
 
 
 def stale(files):
@@ -21,13 +23,12 @@ def stale(files):
 
 
 def test_the_basic_adapters_were_built_from_their_current_sources():
-    require_installed("solc", PACKAGES / "solc")
     assert changed_since(HASHES, basic_hashes()) == [], "run python -m tools.build_adapters"
 
 
 @pytest.mark.release
 def test_compiling_the_basic_adapters_again_gives_the_same_files():
-    require_installed("solc", PACKAGES / "solc")
+    require_installed("solc", SOLC)
     assert stale(generate_basic()) == [], "run python -m tools.build_adapters"
 
 
@@ -41,8 +42,19 @@ def test_a_strict_adapter_was_built_from_its_current_sources(standard, monkeypat
 @pytest.mark.release
 @pytest.mark.parametrize("standard", STRICT)
 def test_compiling_a_strict_adapter_again_gives_the_same_files(standard):
-    require_installed("solc", PACKAGES / "solc")
+    require_installed("solc", SOLC)
     assert stale(strict.generate_strict(standard, reuses=False)) == [], "run python -m tools.build_adapters"
+
+
+def test_the_adapters_are_compiled_by_their_own_solc():
+    require_installed("solc", SOLC)
+    output = run_solc({"A.sol": "contract A {}"}, {"outputSelection": {"*": {"*": ["metadata"]}}})
+    assert json.loads(output["A.sol"]["A"]["metadata"])["compiler"]["version"].startswith(f"{adapter_solc_version()}+")
+
+
+def test_a_missing_solc_is_not_replaced_by_another(tmp_path):
+    with pytest.raises(SystemExit, match="run `make npm-clients`"):
+        run_solc({"A.sol": "contract A {}"}, {}, tmp_path)
 
 
 def test_every_standard_has_an_adapter_that_fits_the_size_limit():
@@ -58,12 +70,12 @@ def test_both_strict_mailboxes_create_the_same_satellites():
 
 
 def test_the_directory_keeps_its_address():
-    """Tools find the adapters of earlier releases only through it."""
+    """Tools find the adapters of a stored network only through it."""
     assert directory_address() == "0xaa8bc658143075e0f03837c3cf17907da237cb27"
 
 
 def test_the_adapters_keep_their_code():
-    """Tools recognize an adapter by its code. If a released one changes, they must still know the earlier code."""
+    """Tools recognize an adapter by its code. If one changes, they must still know the code that stored networks have."""
     assert [default_address(build.contract) for build in adapter_builds()] == [
         "0xfa5da88ee1b39774b363561992df21096dc995b9",
         "0x78f1c61f54f80613c64c2afa211b8a7ed736a608",

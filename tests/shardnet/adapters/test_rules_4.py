@@ -1,17 +1,20 @@
-"""The adapters work under rules 4, where a block delivers their messages by the gas that they use."""
-
-from functools import partial
+"""The adapters survive an upgrade to protocol version 4, where a block delivers their messages by the gas that they use."""
 
 import pytest
 
-from shardnet.testing import start_network
 from tests.e2e.harness import run_command
-from tests.shardnet.adapters.applications import built_project
-from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, count, oft_round_trip, send
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, adapter_network, count, oft_round_trip, send
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 MESSAGES = 240
+
+
+@pytest.fixture
+def network(request):
+    """Yield a network of version 3."""
+    with adapter_network("--rules", "3", is_strict=getattr(request, "param", None) == "strict") as network:
+        yield network
 
 
 def upgrade(network):
@@ -32,19 +35,6 @@ def test_messages_that_were_sent_before_the_upgrade_run_once_after_it(network):
 
     oft_round_trip(network, upgrade_and_release)
     assert [count(recorder, standard.encode()) for standard in STANDARDS] == [1, 1, 1]
-
-
-@pytest.mark.release
-@pytest.mark.parametrize("kind", ["", ":strict"])
-def test_adapters_work_on_a_network_that_was_created_with_rules_4(kind):
-    adapters = [each + kind for each in STANDARDS]
-    with start_network(shards=3, args=["--quiet", "--rules", "4"], folder=built_project(), adapters=adapters) as network:
-        network.adapter = partial(network.adapter, strict=bool(kind))
-        recorder = network.deploy("Recorder", shard=1)
-        for standard in STANDARDS:
-            network.wait_for_messages(send(network.adapter(standard), 0, 1, recorder.address, standard.encode()))
-            assert count(recorder, standard.encode()) == 1
-        oft_round_trip(network)
 
 
 @pytest.mark.parametrize(("is_upgraded", "delivered"), [(True, MESSAGES), pytest.param(False, 75, marks=pytest.mark.release)])

@@ -43,7 +43,7 @@ MISUSES = {
 STRICT_MISUSES = {
     "recordingInALibrary": "a recording of state diffs",
     "delegation": "an attached delegation",
-    "changeThatIsKept": "strict invariants",  # A correct test of 0.8.0, for whose sake the check is a setting.
+    "changeThatIsKept": "strict invariants",  # This test is correct, but the check cannot tell that.
     **dict.fromkeys(UNHOOKED, "strict invariants"),
 }
 

@@ -109,7 +109,9 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for name in ("solc", "viem"):
         (folder / "node_modules" / name).symlink_to(PACKAGES / name)
     # npm's wrapper of forge always exits with 0.
-    assert "Compiler run successful!" in run(folder, "forge", "build", FOUNDRY_LINT_LINT_ON_BUILD="false")
+    output = run(folder, "forge", "build", FOUNDRY_LINT_LINT_ON_BUILD="false")
+    assert "Compiler run successful" in output
+    assert re.findall(r"--> \S*/(\w+)\.sol", output) == ["IMover", "IStaking"], output  # solc warns of their function `leave`.
     return folder
 
 
@@ -252,9 +254,10 @@ def test_example_project_passes_under_pytest(project: Path) -> None:
     assert "3 passed" in run(project, sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
 
 
-@pytest.mark.parametrize("rules", ["3", pytest.param("4", marks=pytest.mark.release)])
+@pytest.mark.parametrize("rules", [pytest.param("0", id="default"), pytest.param("3", marks=pytest.mark.release)])
 def test_forge_relay_delivers_messages_like_a_real_network(project: Path, rules: str) -> None:
-    with start_network(shards=3, args=["--quiet", "--rules", rules], folder=project) as network:
+    options = [] if rules == "0" else ["--rules", rules]
+    with start_network(shards=3, args=["--quiet", *options], folder=project) as network:
         probe = network.deploy_everywhere("Probe").address
         contract = Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]})
         table = cases(contract, probe) | drawn_failures(contract, probe, seed=int(rules))

@@ -1,4 +1,4 @@
-"""Every search cautions about the blind spots that a scenario touches. The released ones do so outside their summary."""
+"""Every search cautions about the blind spots that a scenario touches. The searches over orders do so outside their summary."""
 
 import re
 from functools import partial

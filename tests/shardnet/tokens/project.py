@@ -14,7 +14,7 @@ EXAMPLE = ROOT / "docs/examples/auction"
 SOLIDITY = Path(__file__).with_name("solidity")
 OPENZEPPELIN = PROJECT / "node_modules/@openzeppelin"
 GUIDE_FILES = dict(re.findall(r"Save this as `([^`]+)`[^\n]*\n\n```\w+\n(.*?)^```", TOKENS, re.MULTILINE | re.DOTALL))
-"""The files that the guide prints, by path. Its `Gold` has the guarded base, while the example's keeps its released text."""
+"""The files that the guide prints, by path."""
 
 
 def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") -> Path:
@@ -29,7 +29,7 @@ def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") 
     return folder
 
 
-def use_guides_token(folder: Path) -> Path:
-    """Replace the project's `Gold` with that of the guide. Return the folder."""
-    (folder / "src/Gold.sol").write_text(GUIDE_FILES["src/Gold.sol"])
+def use_unguarded_token(folder: Path) -> Path:
+    """Base the project's `Gold` on `ShardERC20`, without the guard. Return the folder."""
+    (folder / "src/Gold.sol").write_text(GUIDE_FILES["src/Gold.sol"].replace("GuardedShardERC20", "ShardERC20"))
     return folder

@@ -157,8 +157,8 @@ def test_refund_addresses_that_would_lose_the_fee_are_refused(world):
 
 
 @pytest.mark.release
-def test_fixed_gas_suffices_under_amsterdam_and_rules_4(project):
-    with start_network(args=["--quiet", "--hardfork", "amsterdam", "--rules", "4"], folder=project) as network:
+def test_fixed_gas_suffices_under_amsterdam(project):
+    with start_network(args=["--quiet", "--hardfork", "amsterdam"], folder=project) as network:
         world = World.deploy(network, "Extended")
         alice = network.accounts[0]
         network.hold_messages()

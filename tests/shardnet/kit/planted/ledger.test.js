@@ -12,7 +12,7 @@ async function request({ method, params }) {
   if (method === "evm_revert") state = { ...snapshots[params[0]] };
   if (method === "eth_blockNumber") return height;
   if (method === "eth_getBlockByNumber") return { timestamp: 0, transactions: [] };
-  return { dev_getIntervalMining: 0, dev_beginExploring: { id: null }, dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
+  return { dev_getIntervalMining: 0, dev_beginExploring: { id: 1 }, dev_endExploring: [], dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
 }
 
 /** Return a step that sets a number, or reverts if `value` returns nothing. */
@@ -72,9 +72,13 @@ test("names the other assertions that failed, and calls only a complete search's
   assert.match((await failure(users, invariant, { ordersMax: 5 })).message, /\nShortest failing order found:\n/);
 });
 
-test("draws the orders of earlier releases for a seed", async () => {
-  let log = "";
-  const users = Object.fromEntries([..."abc"].map((user) => [user, Array(2).fill({ name: "runs", run: () => (log += user) })]));
-  await explore([{ request }], users, () => (log += " "), { ordersMax: 4, seed: 7 });
-  assert.deepEqual(log.split(" ").slice(0, 4), ["cbcaba", "cbabca", "ccbbaa", "aaccbb"]);
+test("draws the same orders for the same seed", async () => {
+  async function drawn(seed) {
+    let log = "";
+    const users = Object.fromEntries([..."abc"].map((user) => [user, Array(2).fill({ name: "runs", run: () => (log += user) })]));
+    await explore([{ request }], users, () => (log += " "), { ordersMax: 4, seed });
+    return log;
+  }
+  assert.equal(await drawn(7), await drawn(7));
+  assert.notEqual(await drawn(7), await drawn(8));
 });

@@ -2,8 +2,6 @@
 pragma solidity ^0.8.24;
 
 import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
-import {IMover} from "shardnet-kit/contracts/IMover.sol"; // Imported so that it is compiled, as is IStaking.
-import {IStaking} from "shardnet-kit/contracts/IStaking.sol";
 import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
 
 /// A second contract with storage, for the gas of cold accounts and slots.

@@ -48,10 +48,10 @@ contract Cases is ShardTest {
         require(relay().length == 0, "a case with a failure has more than two messages");
     }
 
-    /// Version 3 is the default.
+    /// Zero stands for the default version.
     function start() private {
         uint32 rules = uint32(Environment(address(cheats)).envUint("RULES"));
-        if (rules == 3) startShards(3);
+        if (rules == 0) startShards(3);
         else startShards(3, rules);
     }
 

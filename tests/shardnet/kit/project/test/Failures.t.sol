@@ -3,6 +3,7 @@ pragma solidity ^0.8.24;
 
 import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
 import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
+import {Genesis} from "shardnet-kit/contracts/testing/Genesis.sol";
 import {Delivery, MessageKind, ShardTest, cheats} from "shardnet-kit/contracts/testing/ShardTest.sol";
 import {Probe} from "../src/Probe.sol";
 
@@ -16,7 +17,7 @@ contract FailuresTest is ShardTest {
         probe = Probe(deployEverywhere(type(Probe).creationCode));
     }
 
-    function rules() internal pure virtual returns (uint32) { return 3; }
+    function rules() internal pure virtual returns (uint32) { return Genesis.DEFAULT_RULES; }
 
     function testFuzz_aCall(bool isSkip, uint8 form, uint64 amount, uint16 gas, bytes calldata extra) external {
         bytes memory data = bytes.concat(abi.encodeCall(Probe.note, ()), extra);
@@ -90,6 +91,6 @@ contract FailuresTest is ShardTest {
     }
 }
 
-contract FailuresUnderRules4Test is FailuresTest {
-    function rules() internal pure override returns (uint32) { return 4; }
+contract FailuresUnderRules3Test is FailuresTest {
+    function rules() internal pure override returns (uint32) { return 3; }
 }

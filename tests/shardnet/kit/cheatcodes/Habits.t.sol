@@ -7,13 +7,11 @@ import {Counter} from "../src/Counter.sol";
 import {calls} from "./Support.sol";
 
 address constant ALICE = address(0xa11ce);
-uint256 constant SUPPLY_SLOT = 3;
 
 interface Burnable {
     function crosschainBurn(address holder, uint256 amount) external;
 }
 
-/// The names of the tests follow the rules of Heirs.t.sol.
 contract TokenHabits is ShardTest {
     IShardToken token;
 
@@ -43,20 +41,10 @@ contract TokenHabits is ShardTest {
         token.sendTo{value: 0.1 ether}(1, ALICE, 5);
     }
 
-    function test_earlierIfIsolated_expectedBurn() external {
+    function test_notIsolated_expectedBurn() external {
         calls.expectCall(address(token), abi.encodeCall(Burnable.crosschainBurn, (ALICE, 1)), 1);
         cheats.prank(address(token));
         Burnable(address(token)).crosschainBurn(ALICE, 1);
-    }
-
-    function test_earlier_writesOfABurn() external {
-        cheats.record();
-        cheats.prank(ALICE);
-        token.sendTo{value: 0.1 ether}(1, ALICE, 5);
-        (, bytes32[] memory writes) = cheats.accesses(address(token));
-        uint256 ofSupply;
-        for (uint256 i; i < writes.length; i++) if (uint256(writes[i]) == SUPPLY_SLOT) ofSupply++;
-        cheats.assertEq(ofSupply, 1);
     }
 }
 

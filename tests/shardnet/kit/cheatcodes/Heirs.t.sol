@@ -6,12 +6,11 @@ import {Box, calls} from "./Support.sol";
 
 address constant ALICE = address(0xa11ce);
 
-/// Inherits from `ShardTest` but never uses the relay, as the contracts of tests for 0.7.0 do.
+/// Inherits from `ShardTest` but never uses the relay.
 contract Heir is ShardTest {
     event Bumped(uint256 count);
 
     uint256 public count;
-    uint256 public firstChain = block.chainid;
 
     function price() external pure returns (uint256) { return 7; }
     function bump() external payable returns (uint256) { emit Bumped(++count); return count; }
@@ -26,7 +25,6 @@ contract Courier is ShardTest {
     function deliver() external { relay(); }
 }
 
-/// A test passes with and without `EMULATE_SHARDNET=0.7.0`, unless its name says otherwise. test_releases.py has the rules.
 contract CallsOfHeirs is ShardTest {
     event Bumped(uint256 count);
 
@@ -73,12 +71,12 @@ contract CallsOfHeirs is ShardTest {
         cheats.assertEq(heir.count(), 1);
     }
 
-    function test_earlierIfIsolated_expectCall() external {
+    function test_notIsolated_expectCall() external {
         calls.expectCall(address(heir), BUMP, 1);
         heir.bump();
     }
 
-    function test_earlierIfIsolated_mockCall() external {
+    function test_notIsolated_mockCall() external {
         calls.mockCall(address(heir), BUMP, abi.encode(9));
         cheats.assertEq(heir.bump(), 9);
         calls.mockCallRevert(address(heir), BUMP, "mocked");
@@ -86,43 +84,12 @@ contract CallsOfHeirs is ShardTest {
         heir.bump();
     }
 
-    function test_earlier_expectCallWithValue() external {
-        calls.expectCall(address(heir), 5, BUMP);
-        heir.bump{value: 5}();
-    }
+    function test_relay() external { new Courier().deliver(); }
 
-    function test_earlier_gas() external view {
-        box.price();
-        uint256 plain = cheats.lastCallGas().gasTotalUsed;
-        heir.price();
-        cheats.assertApproxEqAbs(cheats.lastCallGas().gasTotalUsed, plain, 100);
-    }
-
-    function test_earlier_stateDiff() external {
-        cheats.startStateDiffRecording();
-        box.touch();
-        cheats.prank(ALICE, ALICE);
-        heir.price();
-        cheats.assertEq(cheats.stopAndReturnStateDiff()[0].account, address(box));
-    }
-
-    function test_later_relay() external { new Courier().deliver(); }
-
-    function test_later_etchedHelper() external {
+    function test_etchedHelper() external {
         cheats.etch(ALICE, address(new Courier()).code);
         Courier(ALICE).deliver();
     }
-}
-
-contract FuzzedCourier is ShardTest {
-    function setUp() external {
-        startShards(2);
-        new Courier();
-    }
-
-    /// forge-config: default.invariant.runs = 1
-    /// forge-config: default.invariant.depth = 3
-    function invariant_relays() external {}
 }
 
 contract PlacesOfHeirs is ShardTest {
@@ -135,6 +102,13 @@ contract PlacesOfHeirs is ShardTest {
         new Box().touch();
         selectShard(0);
         cheats.assertEq(first.price() + second.price(), 14);
+    }
+
+    function test_anHeirHasOneStateOnAllShards() external {
+        Heir heir = Heir(deployEverywhere(type(Heir).creationCode));
+        heir.bump();
+        selectShard(1);
+        cheats.assertEq(heir.count(), 1);
     }
 
     function test_newOfAPrankedCreatorSkipsThemToo() external {
@@ -175,7 +149,7 @@ contract PlacesOfHeirs is ShardTest {
         cheats.assertEq(heir.count(), 1);
     }
 
-    function test_later_aHelperAtATakenAddressCannotRelay() external {
+    function test_aHelperAtATakenAddressCannotRelay() external {
         new Box();
         selectShard(1);
         Courier taken = new Courier();
@@ -186,26 +160,5 @@ contract PlacesOfHeirs is ShardTest {
         try taken.deliver() { revert("relayed"); } catch Error(string memory reason) {
             cheats.assertEq(bytes32(bytes(reason)), "assertion failed: another shard ");
         }
-    }
-
-    function test_earlier_aLaterNewTakesTheAddressOfAnHeir() external {
-        new Box();
-        new Heir();
-        selectShard(1);
-        new Box();
-        new Box();
-    }
-
-    function test_earlier_anHeirIsOnlyOnItsShard() external {
-        Heir heir = new Heir();
-        selectShard(1);
-        cheats.assertEq(address(heir).code.length, 0);
-    }
-
-    function test_earlier_twinsHaveTheirOwnState() external {
-        Heir heir = Heir(deployEverywhere(type(Heir).creationCode));
-        heir.bump();
-        selectShard(1);
-        cheats.assertEq(abi.encode(heir.count(), heir.firstChain()), abi.encode(0, 735_701));
     }
 }

@@ -8,7 +8,6 @@ CallCheats constant calls = CallCheats(address(cheats));
 interface CallCheats {
     function clearMockedCalls() external;
     function expectCall(address callee, bytes calldata data, uint64 count) external;
-    function expectCall(address callee, uint256 value, bytes calldata data) external;
     function mockCall(address callee, bytes calldata data, bytes calldata output) external;
     function mockCallRevert(address callee, bytes calldata data, bytes calldata output) external;
     function startBroadcast(address sender) external;
@@ -18,7 +17,6 @@ interface CallCheats {
 contract Box {
     address public last;
 
-    function price() external pure returns (uint256) { return 7; }
     function touch() external { last = msg.sender; }
     function refuse() external pure { revert("refused"); }
 }
