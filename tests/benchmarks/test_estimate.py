@@ -11,7 +11,7 @@ from p2p.messages import ConsensusBatch
 from primitives.blocks import BeaconBlock, Crosslink, SummaryChange
 from primitives.parameters import Committees, Parameters
 from primitives.receipts import ChannelTotals
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from primitives.votes import Certificate, Instance
 from shardnet.simulator.world import World
 
@@ -34,7 +34,7 @@ def test_estimated_beacon_block_size_equals_encoded_size(validators: int, shards
 
 @pytest.mark.parametrize("shards", [2, pytest.param(4, marks=pytest.mark.release)])
 def test_estimated_message_count_matches_simulated_validators(shards: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    parameters = Parameters(rules_version=DEFAULT, rules_draft=DRAFT, committees=Committees.SAMPLED, shard_count=shards, epoch_length=1000)
+    parameters = Parameters(rules_version=NEWEST, rules_draft=DRAFT, committees=Committees.SAMPLED, shard_count=shards, epoch_length=1000)
     world = World(1, 4 * shards, shards, "none", "fast", "stand-in", parameters=parameters)
     sent: list[object] = []
     blocks: list[BeaconBlock] = []

@@ -34,7 +34,7 @@ from p2p.messages import GOSSIP_BYTES_MAX, decode_gossip
 from p2p.topics import TopicKind
 from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import InvalidEncoding, InvalidTransaction, StartupRefused, UserError
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from shard.operations import decode_operation
 from shard.reverts import revert_reason
 from shard.transactions import decode_transaction
@@ -132,7 +132,7 @@ def state_dumps():
     thousand = b"".join(b'"_%03x":"1",' % low for low in range(1000))
     slots = b"".join(thousand.replace(b"_", b"%x" % high) for high in range(1500))
     wide = b'{"accounts":{"0x%b":{"nonce":0,"balance":0,"storage":{%b"":""}}}}' % (b"11" * 20, slots)
-    raised(RpcError, state_dump.parse_dump, gzip.compress(wide, 0), VERSIONS[DEFAULT]).match("in parts")
+    raised(RpcError, state_dump.parse_dump, gzip.compress(wide, 0), VERSIONS[NEWEST]).match("in parts")
 
 
 @case(100)
@@ -140,7 +140,7 @@ def gzip_bombs():
     compressor = zlib.compressobj(1, wbits=31)
     start = compressor.compress(b" " * MIB) + compressor.flush(zlib.Z_FULL_FLUSH)
     more = compressor.compress(b" " * MIB) + compressor.flush(zlib.Z_FULL_FLUSH)
-    raised(RpcError, state_dump.parse_dump, start + more * 500, VERSIONS[DEFAULT]).match("the state is over")
+    raised(RpcError, state_dump.parse_dump, start + more * 500, VERSIONS[NEWEST]).match("the state is over")
 
 
 @case(60)

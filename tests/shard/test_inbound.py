@@ -10,7 +10,7 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.inbound import check_inbound, choose_inbound, choose_more
 from shard.inbound_budget import InboundBudget, counted_gas
 
@@ -115,7 +115,7 @@ def test_missing_receipt_bundle_blocks_only_its_own_source_shard():
 def test_rules_version_2_counts_contract_move_receipts_against_the_inbound_call_budget():
     """A corrupted shard controls how many it sends, and each takes longer than a credit."""
     moves = [message(1, nonce, ReceiptKind.MOVE) for nonce in range(40)]
-    for version, draft, most in ((1, 0, 40), (2, 11, 10), (DEFAULT, DRAFT, 10)):
+    for version, draft, most in ((1, 0, 40), (2, 11, 10), (NEWEST, DRAFT, 10)):
         room = InboundBudget.of(Parameters(rules_version=version, rules_draft=draft))
         assert sum(room.take(move) for move in moves) == most
 
@@ -269,7 +269,7 @@ def test_every_source_progresses_within_one_round_robin_cycle(channels):
         assert [receipt.source for receipt in first[source]] == [source]
 
 
-NEWEST_RULES = PARAMETERS.model_copy(update={"rules_version": DEFAULT, "rules_draft": DRAFT})
+NEWEST_RULES = PARAMETERS.model_copy(update={"rules_version": NEWEST, "rules_draft": DRAFT})
 
 
 def test_proposer_may_add_calls_beyond_the_inbound_call_budget_within_the_inbound_gas_limit():

@@ -22,7 +22,7 @@ from primitives.headers import ShardHeader
 from primitives.instructions import Instruction, instruction_message
 from primitives.parameters import Parameters
 from primitives.receipts import Summary
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.contracts import STAKING_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.results import BuildContext
@@ -33,7 +33,7 @@ from tests.shard.executor.support import ROOM_MS, address, transfer
 
 SHARDS, USERS, FOUNDERS = 3, 5, 4
 USER_WEI = 20_000 * COIN
-PARAMETERS = Parameters(rules_version=DEFAULT, rules_draft=DRAFT, shard_count=SHARDS, epoch_length=4)
+PARAMETERS = Parameters(rules_version=NEWEST, rules_draft=DRAFT, shard_count=SHARDS, epoch_length=4)
 COINBASE = b"\xc0" * 20
 
 

@@ -15,7 +15,7 @@ from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, EMPTY_CHANNEL, ChannelTotals, ReceiptKind, Summary
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from primitives.upgrades import version_of
 from shard import callbacks
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
@@ -41,7 +41,7 @@ CODES = {
     LENGTHY: bytes.fromhex("6110005ff3"),
 }
 PARAMETERS = Parameters(
-    rules_version=DEFAULT,
+    rules_version=NEWEST,
     rules_draft=DRAFT,
     shard_count=SHARDS,
     epoch_length=100_000,

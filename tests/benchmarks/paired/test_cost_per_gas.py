@@ -5,7 +5,7 @@ import pytest
 from benchmarks.paired.cost_per_gas import CALL_GAS, plan
 from benchmarks.paired.gas_loops import HELPERS, loops_of
 from primitives.forks import AMSTERDAM, FORKS, genesis_times
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.engine.fast import FastEngine
 from shard.views import AccountOverride, big
 from tests.shard.engine.fast.both import request
@@ -18,7 +18,7 @@ CONTRACT = b"\xa0" * 20
 def test_every_loop_succeeds_and_reports_its_gas():
     helpers = {address.to_bytes(20): code for address, code in HELPERS.items()}
     for fork, loops in plan(()).items():
-        shard = Shard(helpers, engine=FastEngine, rules_version=DEFAULT, rules_draft=DRAFT, **genesis_times(fork))
+        shard = Shard(helpers, engine=FastEngine, rules_version=NEWEST, rules_draft=DRAFT, **genesis_times(fork))
         for loop in loops:
             overrides = (AccountOverride(CONTRACT, big(CALL_GAS), code=loop.code),)
             call = request(CONTRACT, CALL_GAS, (1).to_bytes(32) + loop.data, overrides=overrides)

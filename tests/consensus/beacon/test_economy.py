@@ -12,7 +12,7 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.instructions import Instruction, InstructionKind, instruction_message
 from primitives.operations import Inbound, encode_operation
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptKind
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.consensus.beacon import network as networks
 from tests.consensus.beacon.network import Network
 
@@ -23,7 +23,7 @@ OWNER = b"\x77" * 20
 def network(monkeypatch):
     monkeypatch.setattr(networks, "SUPPLY", 10**6 * COIN)
     monkeypatch.setattr(networks, "STAKE", 1000 * COIN)
-    made = Network(rules_version=DEFAULT, rules_draft=DRAFT, epoch_length=4)
+    made = Network(rules_version=NEWEST, rules_draft=DRAFT, epoch_length=4)
     for shard in made.shards:
         shard.balance = 10**6 * COIN
     return made
@@ -53,7 +53,7 @@ def record(network):
 
 def test_developer_account_balances_do_not_affect_issuance(network, monkeypatch):
     monkeypatch.setattr(networks, "SUPPLY", 10**6 * COIN + BANK_WEI)
-    developers = Network(rules_version=DEFAULT, rules_draft=DRAFT, epoch_length=4, developer_controls=True)
+    developers = Network(rules_version=NEWEST, rules_draft=DRAFT, epoch_length=4, developer_controls=True)
     grow(network, 5)
     grow(developers, 5)
     assert developers.state.genesis_wei == network.state.genesis_wei + BANK_WEI * len(network.shards)

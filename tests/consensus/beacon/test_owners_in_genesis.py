@@ -6,11 +6,11 @@ import pytest
 from pydantic import ValidationError
 
 from primitives.genesis import Genesis
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.consensus.beacon.network import Network, make_genesis
 
 OWNER = b"\x55" * 20
-NEW = {"rules_version": DEFAULT, "rules_draft": DRAFT}
+NEW = {"rules_version": NEWEST, "rules_draft": DRAFT}
 
 
 def named(parameters, **fields):

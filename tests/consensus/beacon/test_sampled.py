@@ -9,7 +9,7 @@ from consensus.beacon.readiness import WAIT_EPOCHS_MAX
 from consensus.beacon.state import SeatedState
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Committees
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.consensus.beacon.network import Network
 
 EPOCH = 8
@@ -19,7 +19,7 @@ def make_network(**options):
     return Network(
         **{
             "validators": 8,
-            "rules_version": DEFAULT,
+            "rules_version": NEWEST,
             "rules_draft": DRAFT,
             "committees": Committees.SAMPLED,
             "epoch_length": EPOCH,

@@ -9,7 +9,7 @@ from consensus.beacon.receipt_proof import PROOF_HANDOVERS_MAX, verify_receipt_p
 from consensus.committee import Committee, Member
 from primitives.economy import EconomyRules
 from primitives.errors import InvalidProof, ProofReason
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from primitives.votes import Instance, VoteKind
 from tests.consensus.beacon.network import STAKE, key_of
 from tests.consensus.beacon.receipts import Prover
@@ -22,7 +22,7 @@ LENGTH = 4
 def network():
     """A network in which one validator's stake halves and recovers in turn, for more epochs than a proof can hold handovers."""
     network = Prover(
-        epoch_length=LENGTH, handover_blocks=3, rules_version=DEFAULT, rules_draft=DRAFT, economy=EconomyRules(reweigh=1, growth=1)
+        epoch_length=LENGTH, handover_blocks=3, rules_version=NEWEST, rules_draft=DRAFT, economy=EconomyRules(reweigh=1, growth=1)
     )
     for epoch in range(PROOF_HANDOVERS_MAX + 6):
         change_stake(network, -STAKE // 2 if epoch % 2 == 0 else STAKE // 2)

@@ -5,7 +5,7 @@ import pytest
 from node.admission.impersonated import IMPERSONATED_MAX, Impersonated
 from primitives.economy import STAKING
 from primitives.errors import ControlReason, InvalidControl
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from shard.contracts import DEVELOPER, SYSTEM_ADDRESS
 from shard.operations import PROTECTED
 
@@ -29,7 +29,7 @@ def test_only_impersonated_accounts_may_send_unsigned_transactions():
 
 @pytest.mark.parametrize("address", [*sorted(PROTECTED), STAKING, (9).to_bytes(20, "big")])
 def test_system_addresses_cannot_be_impersonated(address):
-    impersonated = Impersonated(VERSIONS[2] if address == SYSTEM_ADDRESS else VERSIONS[DEFAULT])
+    impersonated = Impersonated(VERSIONS[2] if address == SYSTEM_ADDRESS else VERSIONS[NEWEST])
     with pytest.raises(InvalidControl) as caught:
         impersonated.add(address)
     assert caught.value.reason is ControlReason.IMPOSSIBLE

@@ -20,7 +20,7 @@ from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.database import MemoryDatabase
 from shard.pool import DropReason
 from shard.transactions import decode_transaction
@@ -207,7 +207,7 @@ async def test_peers_are_penalized_only_for_statically_invalid_transactions(site
 
 
 async def test_node_rejects_a_transaction_without_chain_id_even_with_one_shard_and_developer_controls(nursery):
-    site = Site(parameters=Parameters(shard_count=1, developer_controls=True, rules_version=DEFAULT, rules_draft=DRAFT))
+    site = Site(parameters=Parameters(shard_count=1, developer_controls=True, rules_version=NEWEST, rules_draft=DRAFT))
     await site.link.start(nursery)
     site.core.start()
     nursery.start_soon(site.admission.run)

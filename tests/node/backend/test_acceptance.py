@@ -12,7 +12,7 @@ from node.rpc.errors import RpcError
 from node.rpc.operator import OperatorMethods, upgrade_methods
 from primitives.errors import InvalidConfig
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.database.memory import MemoryDatabase
 from tests.node.support import make_core, make_genesis
 
@@ -109,5 +109,5 @@ def test_setting_must_name_a_version_that_the_network_can_reach_or_has_passed():
             load_config(None, {"SHARDNET_UPGRADE_TO": text}, paths)
     with pytest.raises(InvalidConfig, match="rules 1 cannot"):
         configured_version("rules 3, osaka", make_genesis())
-    newest = make_genesis().model_copy(update={"parameters": Parameters(rules_version=DEFAULT, rules_draft=DRAFT, osaka_time=0)})
+    newest = make_genesis().model_copy(update={"parameters": Parameters(rules_version=NEWEST, rules_draft=DRAFT, osaka_time=0)})
     assert configured_version("rules 3, prague", newest) == 30

@@ -7,7 +7,7 @@ import pytest
 
 from node.core.effects import BlockBuilt, Now, Persist, ShardTruncated
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.pool import Pool, PoolLimits
 from shard.results import BuildContext
 from shard.views import big, small
@@ -20,7 +20,7 @@ NOW = Now(2_000, 1_000_000)
 class Joined:
     """A node that joins shard 0 at block 1."""
 
-    def __init__(self, wei=0, version=DEFAULT, **reference):
+    def __init__(self, wei=0, version=NEWEST, **reference):
         parameters = Parameters(shard_count=2, rules_version=version, rules_draft=DRAFT) if version > 1 else Parameters(shard_count=2)
         genesis, self.store = make_genesis().model_copy(update={"parameters": parameters}), {}
         made = executors(genesis)

@@ -5,7 +5,7 @@ from primitives.blocks import BeaconBlock, Crosslink, Evidence, ExtraData
 from primitives.forks import GENESIS_VERSION
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import CrossShardReceipt
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, Vote, VoteKind
 from tests.consensus.beacon.network import Network
 
@@ -96,7 +96,7 @@ class FakeBeacon:
             ValidatorView(bytes([index + 1]) * 48, 32, b"\x03" * 20, index not in at, 5, 4, at.get(index, 0)) for index in range(3)
         )
 
-    state = Network(rules_version=DEFAULT, rules_draft=DRAFT).state
+    state = Network(rules_version=NEWEST, rules_draft=DRAFT).state
     """The state of a network with an economy, or None for one without."""
 
     def staked(self):

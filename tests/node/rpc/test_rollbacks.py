@@ -11,7 +11,7 @@ from node.executors.requests.calls import FeeHistory
 from node.executors.requests.reads import Storage
 from node.rpc.errors import BUSY
 from primitives.errors import InvalidQuery, QueryReason
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.consensus.beacon.network import Network
 from tests.node.rpc.fake import Client
 
@@ -80,7 +80,7 @@ class RollingShard:
 
 def make_staking_client():
     client = Client()
-    client.node.beacon.state = Network(rules_version=DEFAULT, rules_draft=DRAFT, epoch_length=4).state
+    client.node.beacon.state = Network(rules_version=NEWEST, rules_draft=DRAFT, epoch_length=4).state
     return client
 
 

@@ -8,7 +8,7 @@ from node.executors.requests import calls, work
 from primitives.errors import Busy
 from primitives.genesis import GenesisAccount
 from primitives.headers import ShardHeader
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from shard import system
 from shard.engines import make_engine
 from shard.executor.executor import ShardExecutor
@@ -22,7 +22,7 @@ SLOTS = 7
 COPIER = b"\x4e" * 20
 COPIER_CODE = bytes.fromhex("5f5b600101804303804090600790065580600711814311166001570000")
 """Stores the last seven block hashes as the ring of EIP-2935 does. With short rings, both then have the same trie."""
-_PLAIN = make_genesis(rules_version=DEFAULT, rules_draft=VERSIONS[DEFAULT].draft)
+_PLAIN = make_genesis(rules_version=NEWEST, rules_draft=VERSIONS[NEWEST].draft)
 GENESIS = _PLAIN.model_copy(update={"accounts": (*_PLAIN.accounts, GenesisAccount(address=COPIER, nonce=1, code=COPIER_CODE))})
 NO_DEADLINE_MS = 10**9
 

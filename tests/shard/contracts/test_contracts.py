@@ -6,7 +6,7 @@ from eth_abi import decode
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.hashing import keccak256
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, alias_of
-from primitives.rules import DEFAULT, DRAFT, VERSIONS
+from primitives.rules import DRAFT, NEWEST, VERSIONS
 from shard import system
 from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT, SYSTEM_ADDRESS
 from shard.views import CallRequest, big
@@ -73,7 +73,7 @@ def test_outbox_send_creates_a_receipt_with_the_given_fields(shard, refund_to, k
 
 
 def test_call_with_callback_pays_any_excess_value_as_its_fee():
-    shard = Shard(CODES, rules_version=DEFAULT, rules_draft=DRAFT)
+    shard = Shard(CODES, rules_version=NEWEST, rules_draft=DRAFT)
     block = shard.begin()
     outcome = shard.outbox(block, "callWithCallback", 1, BOB, 7, GAS, 50_000, CONTRACT, b"\1", value=7 + FEE + 3 + 100_000 * GWEI)
     short = shard.outbox(block, "callWithCallback", 1, BOB, 7, GAS, 50_000, CONTRACT, b"\1", value=6 + FEE + 100_000 * GWEI)

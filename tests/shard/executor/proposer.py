@@ -8,7 +8,7 @@ from primitives.blocks import ShardBlock
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, Summary
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.outbox import OUTBOX_FULL
 from shard.pool import Pool, PoolLimits
@@ -46,7 +46,7 @@ class Proposer:
     """Makes the blocks of shard 0, whose Outbox takes 10 messages by default. A second executor validates each block."""
 
     def __init__(self, senders=6, **parameters):
-        given = {"rules_version": DEFAULT, "rules_draft": DRAFT, "receipts_per_block_max": 10, **parameters}
+        given = {"rules_version": NEWEST, "rules_draft": DRAFT, "receipts_per_block_max": 10, **parameters}
         genesis = support.make_genesis(senders, **given)
         contracts = [GenesisAccount(address=at, nonce=1, code=code) for at, code in CODES.items()]
         self.genesis = genesis.model_copy(update={"accounts": (*genesis.accounts, *contracts)})

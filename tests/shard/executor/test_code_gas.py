@@ -3,7 +3,7 @@
 import msgspec
 
 from primitives.hashing import keccak256
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.results import NO_ROOM
 from tests.shard.executor import test_more_inbound as more
 from tests.shard.executor.support import (
@@ -20,7 +20,7 @@ from tests.shard.executor.support import (
     transfer,
 )
 
-GENESIS = make_genesis(rules_version=DEFAULT, rules_draft=DRAFT, gas_limit=150_000_000)
+GENESIS = make_genesis(rules_version=NEWEST, rules_draft=DRAFT, gas_limit=150_000_000)
 
 
 def loop(sender, code_gas):

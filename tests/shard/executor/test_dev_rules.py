@@ -9,7 +9,7 @@ from primitives.genesis import Genesis, GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL
-from primitives.rules import DEFAULT, DRAFT, VERSIONS, Rules
+from primitives.rules import DRAFT, NEWEST, VERSIONS, Rules
 from shard.contracts import DEVELOPER
 from shard.edits import encode_edit
 from shard.engine.interface import MEMORY_BYTES_MAX
@@ -20,7 +20,7 @@ from shardnet.dev.rules import with_dev_rules
 from tests.shard.executor.support import COINBASE, GWEI, LOOP, RICH, address, build, key, make_executor, make_genesis, reference, transfer
 
 WITH_CODE = 9
-PLAIN = make_genesis(shard_count=1, developer_controls=True, rules_version=DEFAULT, rules_draft=DRAFT)
+PLAIN = make_genesis(shard_count=1, developer_controls=True, rules_version=NEWEST, rules_draft=DRAFT)
 GENESIS = PLAIN.model_copy(update={"accounts": (*PLAIN.accounts, GenesisAccount(address=address(WITH_CODE), balance=RICH, code=b"\0"))})
 LENIENT = with_dev_rules(GENESIS, is_anvil=True)
 INBOUND = (EMPTY_CHANNEL,) * 2
@@ -74,7 +74,7 @@ def test_pruning_keeps_the_newer_place_of_a_transaction_that_was_mined_twice():
 def test_no_genesis_file_has_the_rules_of_dev():
     assert LENIENT.to_json() == GENESIS.to_json()
     parsed = Genesis.model_validate_json(LENIENT.to_json()).parameters
-    assert (parsed.rules, parsed.gas_limit_max) == (VERSIONS[DEFAULT], parsed.gas_limit)
+    assert (parsed.rules, parsed.gas_limit_max) == (VERSIONS[NEWEST], parsed.gas_limit)
     extras = [name for name in Rules._fields if getattr(LENIENT.parameters.rules, name) != getattr(parsed.rules, name)]
     assert extras
     assert not [name for name in extras for rules in VERSIONS.values() if getattr(rules, name)]

@@ -2,7 +2,7 @@
 
 from primitives.blocks import ShardBlock
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.shard.executor.support import (
     COINBASE,
     GWEI,
@@ -19,7 +19,7 @@ from tests.shard.executor.support import (
 )
 
 GAS = 100_000
-GENESIS = make_genesis(rules_version=DEFAULT, rules_draft=DRAFT, gas_limit=150_000_000)
+GENESIS = make_genesis(rules_version=NEWEST, rules_draft=DRAFT, gas_limit=150_000_000)
 
 
 def calls(to, count, first=0):

@@ -1,7 +1,7 @@
 """A shard that prunes, over a disk that loses unsynced batches, and a check that a state is complete."""
 
 from primitives.headers import EMPTY_TRIE_ROOT
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.retention import Retention
 from shard.engines import make_engine
 from shard.executor.executor import ShardExecutor
@@ -13,7 +13,7 @@ from shardnet.simulator.storage import CrashingDatabase
 from tests.shard.executor.support import Clock, build, make_genesis, transfer
 
 KEPT = Retention(seconds=0, blocks=2)
-GENESIS = make_genesis(developer_controls=True, rules_version=DEFAULT, rules_draft=VERSIONS[DEFAULT].draft)
+GENESIS = make_genesis(developer_controls=True, rules_version=NEWEST, rules_draft=VERSIONS[NEWEST].draft)
 
 
 class Shard:

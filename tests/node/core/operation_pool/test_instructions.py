@@ -10,13 +10,13 @@ from p2p.messages import OperationBatch
 from primitives.instructions import Instruction, InstructionKind, instruction_message
 from primitives.operations import encode_operation
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from tests.node.support import KEY, make_core, make_genesis
 
 
 @pytest.fixture
 def core():
-    parameters = Parameters(shard_count=2, rules_version=DEFAULT, rules_draft=DRAFT)
+    parameters = Parameters(shard_count=2, rules_version=NEWEST, rules_draft=DRAFT)
     return make_core(genesis=make_genesis().model_copy(update={"parameters": parameters}))
 
 

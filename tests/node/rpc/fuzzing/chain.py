@@ -4,7 +4,7 @@ from functools import cache
 from typing import NamedTuple
 
 from primitives.genesis import Genesis
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.database import MemoryDatabase
 from shard.transactions.rlp import creation_address
 from tests.shard.executor.support import LOGGER, address, build, make_executor, make_genesis, outbox_transfer, transfer
@@ -26,7 +26,7 @@ class History(NamedTuple):
 @cache
 def history() -> History:
     """Build the chain once, and return it."""
-    genesis = make_genesis(senders=5, rules_version=DEFAULT, rules_draft=DRAFT)
+    genesis = make_genesis(senders=5, rules_version=NEWEST, rules_draft=DRAFT)
     database = MemoryDatabase()
     executor = make_executor(genesis, database)
     reverter = creation_address(address(2), 0)

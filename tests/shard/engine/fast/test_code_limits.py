@@ -5,7 +5,7 @@ import json
 import pytest
 
 from primitives.forks import AMSTERDAM, OSAKA
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.views import TraceConfig
 from tests.shard.engine.fast.both import Both, no_meter, request
 
@@ -23,7 +23,7 @@ def fork(request):
 
 
 def engines(fork, code: str) -> Both:
-    return Both({FACTORY: code}, rules_version=DEFAULT, rules_draft=DRAFT, **{f"{fork.name.lower()}_time": 0})
+    return Both({FACTORY: code}, rules_version=NEWEST, rules_draft=DRAFT, **{f"{fork.name.lower()}_time": 0})
 
 
 def test_oversized_code_is_not_called_out_of_gas(fork):

@@ -7,7 +7,7 @@ import pytest
 from primitives.blocks import ShardBlock
 from primitives.errors import BlockReason, InvalidBlock, InvalidTransaction
 from primitives.headers import ShardHeader
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER, OUTBOX, SYSTEM_ADDRESS
 from shard.edits import encode_edit
 from shard.engine.list_root import list_root
@@ -21,7 +21,7 @@ from tests.shard.executor.support import COINBASE, GWEI, address, build, make_ex
 EMPTY = b"\x5e" * 20
 
 
-def genesis_of(version=DEFAULT, **parameters):
+def genesis_of(version=NEWEST, **parameters):
     return make_genesis(**{"developer_controls": True, "rules_version": version, "rules_draft": VERSIONS[version].draft} | parameters)
 
 

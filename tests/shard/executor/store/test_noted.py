@@ -6,7 +6,7 @@ import msgspec
 
 from node.core.chains.shard.observed_load import observed_load
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
@@ -56,7 +56,7 @@ def test_transaction_stored_by_an_earlier_release_decodes_without_a_failure_note
 
 
 def test_trace_of_a_refused_contract_move_shows_a_reverted_call_to_arrive() -> None:
-    genesis = make_genesis(rules_version=DEFAULT, rules_draft=DRAFT)
+    genesis = make_genesis(rules_version=NEWEST, rules_draft=DRAFT)
     form, move = genesis.parameters.receipt_form, CrossShardReceipt(1, 0, 0, ReceiptKind.MOVE, MOVER, MOVER, 0, 0, 0, NOBODY, b"?")
     executor = make_executor(genesis)
     built = build(executor, available={1: (move,)}, inbound=(EMPTY_CHANNEL, EMPTY_CHANNEL.add([move], form), EMPTY_CHANNEL))

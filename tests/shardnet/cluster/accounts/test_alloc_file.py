@@ -8,7 +8,7 @@ import pytest
 from primitives.errors import InvalidConfig
 from primitives.genesis import ACCOUNTS_MAX, GENESIS_FILE_BYTES_MAX, GenesisAccount
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT
+from primitives.rules import NEWEST
 from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE, DEPLOYER_ADDRESS, DEPLOYER_CODE, DEVELOPER, SYSTEM_ADDRESS
 from shard.system import genesis_contracts
 from shardnet.cluster.accounts import alloc_file
@@ -90,7 +90,7 @@ def test_bad_file_is_refused_with_its_cause(read, content, cause):
 
 @pytest.mark.parametrize("fields", [{"code": CODE}, {"balance": 2}, {"storage": {"0x1": "0x1"}}])
 def test_no_system_account_or_precompile_can_be_changed(read, fields):
-    system = [account.address for account in genesis_contracts(Parameters(rules_version=DEFAULT), 0)]
+    system = [account.address for account in genesis_contracts(Parameters(rules_version=NEWEST), 0)]
     for address in (*system, DEPLOYER_ADDRESS, DEVELOPER, SYSTEM_ADDRESS, (1).to_bytes(20), (0x100).to_bytes(20)):
         with pytest.raises(InvalidConfig, match="would change"):
             read(json.dumps({address.hex(): fields}))

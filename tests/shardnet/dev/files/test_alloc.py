@@ -27,8 +27,8 @@ pytestmark = [pytest.mark.long, pytest.mark.e2e]
 PAGE = (ROOT / "docs/guide/usual-addresses.md").read_text()
 LISTING_RAW = f"""
 import runpy, sys
-from primitives.rules import DEFAULT, VERSIONS
-VERSIONS[DEFAULT] = VERSIONS[DEFAULT]._replace(presigned=frozenset([{keccak256(RAW)!r}]))
+from primitives.rules import NEWEST, VERSIONS
+VERSIONS[NEWEST] = VERSIONS[NEWEST]._replace(presigned=frozenset([{keccak256(RAW)!r}]))
 runpy.run_path(sys.argv.pop(1), run_name="__main__")
 """
 """Runs a script under rules that list `RAW` as a presigned deployment."""

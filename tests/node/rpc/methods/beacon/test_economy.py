@@ -19,7 +19,7 @@ from node.rpc.transport.app import RpcRouter
 from primitives.blocks import Evidence
 from primitives.instructions import Instruction, InstructionKind
 from primitives.operations import encode_operation
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from primitives.votes import Instance, Vote, VoteKind
 from tests.consensus.beacon.network import STAKE, Network
 from tests.node.rpc.fake import Client
@@ -27,7 +27,7 @@ from tests.node.rpc.fake import Client
 
 @pytest.fixture
 def client():
-    network = Network(rules_version=DEFAULT, rules_draft=DRAFT, epoch_length=4)
+    network = Network(rules_version=NEWEST, rules_draft=DRAFT, epoch_length=4)
     network.shards[0].burn(0, fees=10**5)
     network.extend(network.crosslink(0))
     for _ in range(5):

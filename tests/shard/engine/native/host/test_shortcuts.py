@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from primitives.forks import FORKS, PRAGUE, genesis_times
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.engine.fast.state import RunsNatively
 from shard.engine.native.host import runner
 from shard.engine.native.machine.steps import Step
@@ -46,7 +46,7 @@ def random_calls(chance, targets, count):
 def world(codes, fork=PRAGUE):
     """Return shards that also have delegations, and empty accounts, which a lasting touch deletes."""
     delegations = {TO_IDENTITY: b"\xef\1\0" + IDENTITY, TO_EMPTY: b"\xef\1\0" + EMPTY}
-    both = Both(codes | delegations, rules_version=DEFAULT, rules_draft=DRAFT, **genesis_times(fork))
+    both = Both(codes | delegations, rules_version=NEWEST, rules_draft=DRAFT, **genesis_times(fork))
     for shard in both.shards:
         accounts = Accounts(shard.nodes, shard.root)
         for place in (EMPTY, IDENTITY, RIPEMD, SHA256):
