@@ -53,7 +53,7 @@ start: setup ## Start a local network in the background; options through ARGS="-
 stop: setup ## Stop that network, and keep its chains
 	@.venv/bin/shardnet stop $(ARGS)
 
-up: setup ## Start a local network in the foreground, by default with protocol version 3
+up: setup ## Start a local network in the foreground
 	@.venv/bin/shardnet up $(ARGS)
 
 test: setup-checks ## Run the quick tests

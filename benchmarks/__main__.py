@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import signal
 
+from primitives.rules import NEWEST
+
 # The imports take seconds. While they run, Ctrl-C exits without a traceback.
 _is_interruptible = __name__ == "__main__" and signal.getsignal(signal.SIGINT) is signal.default_int_handler
 if _is_interruptible:
@@ -143,14 +145,14 @@ def main(
     shards: tuple[int, ...],
     share: tuple[str, ...],
     seconds: float,
-    rules: int | None,
+    rules: int,
     messages_per_block: int | None,
     out: Path | None,
     as_json: bool,
 ) -> None:
     """Run the named benchmarks, or all, and print their figures."""
     selected = names or [name for name in NAMES if name != SWAP_CALLS]
-    if (rules or messages_per_block) and set(selected) != {MATRIX}:
+    if (rules != NEWEST or messages_per_block) and set(selected) != {MATRIX}:
         raise click.UsageError(f"--rules and --messages-per-block apply only to {MATRIX}: name only that benchmark, or leave them out")
     options = Options(rules=rules, messages_per_block=messages_per_block)
     figures = [figure for name in selected if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]

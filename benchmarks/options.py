@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from primitives.rules import DEFAULT, NEWEST
+from primitives.rules import NEWEST
 from shardnet.cli.options import messages_per_block, stacked
 from shardnet.cluster.fork_options import RULES_MIN
 
@@ -13,7 +13,8 @@ rules_options = stacked(
         "--rules",
         type=click.IntRange(RULES_MIN, NEWEST),
         metavar="VERSION",
-        show_default=str(DEFAULT),
+        default=NEWEST,
+        show_default=True,
         help="Version of the protocol rules of a fresh network.",
     ),
     messages_per_block,

@@ -15,6 +15,7 @@ from benchmarks.load.tenths import Part
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
 from primitives.forks import LATER_FORKS, OSAKA
+from primitives.rules import NEWEST
 from shardnet.client.format import counted
 from shardnet.cluster.layout import Options, flag
 
@@ -63,7 +64,7 @@ def title_of(requests: Sequence[Request]) -> str:
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
     fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
     fresh += "" if settings.hardfork is None else f", {settings.hardfork.capitalize()}"
-    fresh += "" if settings.rules is None else f", rules {settings.rules}"
+    fresh += "" if settings.rules == NEWEST else f", rules {settings.rules}"
     fresh += "" if settings.messages_per_block is None else f", {counted(settings.messages_per_block, 'messages')} per block"
     return f"{workload.transactions:,} {what}{crossing}; {shards}{', '.join(requests[0].rpc) or fresh}"
 

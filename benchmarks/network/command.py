@@ -23,7 +23,7 @@ from benchmarks.network.transactions import SignedStream, prepare, sign_load
 from benchmarks.paired.dev import PROGRAM, other_command
 from benchmarks.statistics import PAIRS
 from primitives.errors import InvalidConfig, UserError
-from primitives.rules import DEFAULT, NEWEST
+from primitives.rules import NEWEST
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json
@@ -40,8 +40,7 @@ class Side(NamedTuple):
     """One side of a comparison."""
 
     command: tuple[str, ...]
-    rules: int | None
-    """The version of the rules, or None for that command's default."""
+    rules: int
     flags: tuple[str, ...] = ()
     """Further options of `up`."""
 
@@ -51,7 +50,7 @@ class Side(NamedTuple):
 )
 @click.argument("names", nargs=-1, metavar="[LOAD]...", type=click.Choice([*DEFAULT_NAMES, FLOOD, LATENCY]))
 @click.option("--against", type=PROGRAM, help="The shardnet command of another installation, which gets the same loads in turn.")
-@click.option("--rules", type=RULES, metavar="VERSION", show_default=str(DEFAULT), help="Version of the protocol rules.")
+@click.option("--rules", type=RULES, metavar="VERSION", default=NEWEST, show_default=True, help="Version of the protocol rules.")
 @click.option("--against-rules", type=RULES, metavar="VERSION", help="Compare with a network that follows this version of the rules.")
 @click.option("--against-storage", type=click.Choice([FULL, COMPACT]), help="Compare with a network that has this storage format.")
 @click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), show_default=f"{PAIRS} in a comparison, else 1", help="Runs of each side.")
@@ -68,7 +67,7 @@ def network(
     *,
     names: tuple[str, ...],
     against: Path | None,
-    rules: int | None,
+    rules: int,
     against_rules: int | None,
     against_storage: str | None,
     pairs: int | None,
@@ -132,10 +131,11 @@ def _run_pairs(loads: Sequence[Load], sides: Mapping[str, Side], pairs: int, res
 def _run_side(side: Side, loads: Sequence[Load], signed: Mapping[str, list[SignedStream]], record: Callable[[Load, Run], None]) -> None:
     """Record one run for each load, on a fresh network. After an error, the remaining loads get a new one, without a backlog."""
     remaining = list(loads)
+    flags = (*side.flags, f"--rules={side.rules}")  # Another installation may have another default.
     while remaining:
         is_ready = False
         try:
-            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command, side.flags) as cluster:
+            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command, flags) as cluster:
                 prepare(cluster, [stream for load in remaining for stream in signed[load.name]])
                 is_ready = True
                 run = Run()

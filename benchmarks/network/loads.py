@@ -80,7 +80,7 @@ def make_loads(names: Collection[str], scale: float, gap_seconds: float) -> list
         Load("single", (Stream(Kind.LOCAL, _evenly(scaled(400), 50), senders=100),)),
     ]
     heavy = [
-        # By default, Outbox takes 500 transfers per block, and slightly fewer calls.
+        # Before protocol version 4, Outbox takes 500 transfers per block, and slightly fewer calls.
         Load("cross", at_once(Kind.CROSS, 3000, 25), pending_max=500),
         Load("callback", at_once(Kind.CALLBACK, 400, 25), pending_max=100),
         Load("saturation", at_once(Kind.LOCAL, 20_000, 100)),

@@ -13,7 +13,7 @@ from py_ecc import optimized_bn128 as bn128
 
 from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork, genesis_times
 from primitives.parameters import Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.engine.precompiles.self_check import P256_SIGNATURE
 
 TARGET = b"\xa0" * 20
@@ -51,7 +51,7 @@ class Program:
         """The parameters of a network that follows the program's fork."""
         if self.fork is PRAGUE:
             return Parameters()
-        return Parameters(rules_version=DEFAULT, rules_draft=DRAFT, **genesis_times(self.fork))
+        return Parameters(rules_version=NEWEST, rules_draft=DRAFT, **genesis_times(self.fork))
 
 
 def push(value: int) -> bytes:

@@ -76,7 +76,7 @@ def scaling(
     rate: float,
     backlog: int | None,
     cross: int,
-    rules: int | None,
+    rules: int,
     messages_per_block: int | None,
     only: str | None,
     chart: Path | None,

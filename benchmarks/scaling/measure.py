@@ -18,6 +18,7 @@ from benchmarks.load.watching import ShardObservations
 from benchmarks.load.workload import Kind, Workload
 from benchmarks.scaling.network import RunningNetwork, Setup
 from benchmarks.scaling.shares import Shares
+from primitives.rules import NEWEST
 
 SENDERS = 100
 CONNECTIONS = 4
@@ -54,8 +55,8 @@ class Plan:
     """Pending transfers per shard at full load. This bounds the size of blocks, which makes them regular and frequent."""
     cross_percent: int = 0
     """Percentage of the transfers that go to another shard."""
-    rules: int | None = None
-    """The value of --rules, if it was given."""
+    rules: int = NEWEST
+    """The protocol version of the networks."""
     messages_per_block: int | None = None
 
     def cross_percent_of(self, shards: int) -> int:

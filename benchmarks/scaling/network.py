@@ -94,9 +94,7 @@ def require_memory(setups: Sequence[Setup]) -> None:
 
 
 @contextmanager
-def running(
-    setup: Setup, block_seconds: float, delta_ms: int, rules: int | None, messages_per_block: int | None
-) -> Iterator[RunningNetwork]:
+def running(setup: Setup, block_seconds: float, delta_ms: int, rules: int, messages_per_block: int | None) -> Iterator[RunningNetwork]:
     """Run a fresh network for the duration of the `with` block. Each node runs only the shards on which it has a seat."""
     block_time_ms = round(block_seconds * 1000)
     options = Options(

@@ -9,6 +9,7 @@ from rich.table import Table
 from benchmarks.limits import outbox_warning
 from benchmarks.scaling.comparison import COST_MAX, GROWTH_MIN, Row
 from benchmarks.scaling.measure import Plan
+from primitives.rules import NEWEST
 from primitives.settings.message_limit import SendingLimit
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.client.format import counted
@@ -52,7 +53,7 @@ def _is_saturated(row: Row, plan: Plan) -> bool:
 def _conditions(rows: Sequence[Row], plan: Plan) -> str:
     limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
     crossing = f", {plan.cross_percent}% of transfers to another shard if there is one" if plan.cross_percent else ""
-    rules = "" if plan.rules is None else f", rules {plan.rules}"
+    rules = "" if plan.rules == NEWEST else f", rules {plan.rules}"
     return f"Blocks of {plan.block_seconds:g} s{limit}{crossing}{rules}"
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from primitives.errors import ControlReason, InvalidControl
-from primitives.rules import DEFAULT, VERSIONS, Rules
+from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import DEVELOPER, SYSTEM_ADDRESS
 from shard.operations import is_protected
 
@@ -17,7 +17,7 @@ IMPERSONATED_MAX = 4096
 class Impersonated:
     """The set of accounts that may send unsigned transactions. A restart clears the set, and snapshots do not include it."""
 
-    def __init__(self, rules: Rules = VERSIONS[DEFAULT]) -> None:
+    def __init__(self, rules: Rules = VERSIONS[NEWEST]) -> None:
         self._rules = rules
         self._accounts: set[bytes] = set()
         self.everyone = False

@@ -7,14 +7,14 @@ from typing import Any, NamedTuple
 
 from primitives.errors import InvalidConfig
 from primitives.limits import MESSAGES_PER_BLOCK, MESSAGES_PER_BLOCK_MAX, WIDE_LIMITS
-from primitives.rules import BLOCK_RULES, DEFAULT
+from primitives.rules import BLOCK_RULES, NEWEST
 
 OPTION = "--messages-per-block"
 WIDE_RULES = min(version for version, rules in BLOCK_RULES.items() if rules.has_wide_channels)
 """The first rules version with wide channels."""
 WIDE_MESSAGES = WIDE_LIMITS.receipts_per_block_max
 UPGRADE_COMMAND = f"`shardnet upgrade --rules {WIDE_RULES}`"
-DEFAULTS_TEXT = f"{MESSAGES_PER_BLOCK}, or {WIDE_MESSAGES} under rules {WIDE_RULES}"
+DEFAULTS_TEXT = f"{WIDE_MESSAGES}, or {MESSAGES_PER_BLOCK} before protocol version {WIDE_RULES}"
 LIMIT_HINT = f"the limit follows from the network's {OPTION}"
 """A remark for users, who may not run the network."""
 SAFE_MESSAGES_MIN = 240
@@ -35,10 +35,9 @@ class SendingLimit(NamedTuple):
     messages: int
 
     @classmethod
-    def chosen(cls, rules: int | None, messages: int | None) -> SendingLimit:
-        """Return the limit of a new network. An option that the user left out is None."""
-        rules = rules or DEFAULT
-        return cls(rules, messages or (WIDE_MESSAGES if BLOCK_RULES[rules].has_wide_channels else MESSAGES_PER_BLOCK))
+    def chosen(cls, rules: int, messages: int | None) -> SendingLimit:
+        """Return the limit of a new network. `messages` is None if the user left the option out."""
+        return cls(rules, messages or (WIDE_MESSAGES if rules >= WIDE_RULES else MESSAGES_PER_BLOCK))
 
     @classmethod
     def of_genesis(cls, parameters: Mapping[str, Any]) -> SendingLimit:
@@ -69,7 +68,7 @@ class SendingLimit(NamedTuple):
 
     @property
     def is_default(self) -> bool:
-        return self == self.chosen(None, None)
+        return self == self.chosen(NEWEST, None)
 
     @property
     def summary(self) -> str:

@@ -16,7 +16,7 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNTS, DevAccount
 from primitives.errors import StartupRefused
 from primitives.forks import FORKS, OSAKA
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
-from primitives.rules import DEFAULT
+from primitives.rules import NEWEST
 from primitives.settings.message_limit import DEFAULTS_TEXT, check_messages
 from primitives.support.texts import printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
@@ -105,8 +105,8 @@ _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
 
 
-def network_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
-    """Return a decorator that adds the options of a new network. Omitted options arrive as None. `rules` is the default shown in --help."""
+def network_options() -> Callable[[Command], Command]:
+    """Return a decorator that adds the options of a new network. Omitted options arrive as None."""
     return stacked(
         click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
         click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
@@ -127,8 +127,7 @@ def network_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
             "--epochs-per-year",
             type=int,
             show_default="365",
-            help="Epochs over which a year's new coins are issued, 1 to 100000. "
-            "With more, stakes and the minimum deposit grow more slowly.",
+            help="Epochs over which a year's new coins are issued, 1 to 100000. With more, stakes and the minimum deposit grow more slowly.",
         ),
         click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
         click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
@@ -143,8 +142,8 @@ def network_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
             "--rules",
             type=int,
             metavar="VERSION",
-            show_default=str(rules),
-            help="Version of the protocol rules. 2 has no Osaka, and 4 has cheaper messages between shards.",
+            show_default=str(NEWEST),
+            help="Protocol version of a new network. An existing network keeps its own.",
         ),
         messages_per_block,
         click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
@@ -166,7 +165,7 @@ def network_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
             envvar="SHARDNET_STORAGE",
             show_envvar=True,
             show_default="compact for a new network of several nodes",
-            help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
+            help="Format of new records. compact needs less disk. It is permanent. Saved for later runs.",
         ),
         click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
         click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),

@@ -6,9 +6,6 @@ import os
 import shlex
 import shutil
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,7 +13,6 @@ from shardnet.client.endpoints import node_url, public_url
 
 NAME = "shardnet"
 DEFAULT_FOLDER = Path(".shardnet")
-_SUGGESTS_UP = ContextVar("suggests_up", default=False)
 
 
 def shell_word(text: str) -> str:
@@ -31,29 +27,14 @@ def own_command(words: str, folder: Path | None = None) -> str:
     return f"{shell_word(_program())} {words}{place}"
 
 
-@contextmanager
-def suggesting_up() -> Iterator[None]:
-    """Make hints suggest `up` and `down` in place of `start` and `stop`, as the output of `shardnet up` does."""
-    token = _SUGGESTS_UP.set(True)
-    try:
-        yield
-    finally:
-        _SUGGESTS_UP.reset(token)
-
-
-def start_name() -> str:
-    """Return the name of the command that hints suggest for starting a network."""
-    return "up" if _SUGGESTS_UP.get() else "start"
-
-
 def start_command(folder: Path | None = None, options: str = "") -> str:
     """Return the command line that starts the network in `folder`."""
-    return own_command(f"{start_name()} {options}".rstrip(), folder)
+    return own_command(f"start {options}".rstrip(), folder)
 
 
 def stop_command(folder: Path | None = None) -> str:
     """Return the command line that stops the network in `folder`."""
-    return own_command("down" if _SUGGESTS_UP.get() else "stop", folder)
+    return own_command("stop", folder)
 
 
 def node_command(config: Path) -> str:

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 from primitives.settings.lists import split_list
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
-from shardnet.client.hints import start_name
 
 PREFIX = "SHARDNET_"
 SHARED = frozenset(each.name for each in SETTINGS if each.scope == "shared")
@@ -29,7 +28,7 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
     sentences = []
     if own:
         sentences.append(
-            f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet {start_name()} or the node's node.toml"
+            f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet start or the node's node.toml"
         )
     if unknown:
         sentences.append(f"{', '.join(unknown)} ignored: there is no such setting, correct the name or unset it")

@@ -9,7 +9,7 @@ from typing import Any
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, Fork, Upgrade
 from primitives.limits import MESSAGES_PER_BLOCK_MAX, limit_parameters
-from primitives.rules import DEFAULT, NEWEST, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.message_limit import OPTION, SendingLimit, check_messages
 from primitives.support.json_files import UNUSABLE, read_json
 
@@ -58,22 +58,22 @@ def _flags(schedule: Schedule) -> str:
 
 
 def check_fork_options(options: Mapping[str, Any]) -> None:
-    """Raise `InvalidConfig` if one of the `FORK_OPTIONS` is out of range or contradicts another. Those that the user left out are None."""
+    """Raise `InvalidConfig` if one of the `FORK_OPTIONS` is out of range or contradicts another."""
     rules = options["rules"]
     hardfork = options["hardfork"]
     delays = _given_delays(options)
-    if rules is not None and not RULES_MIN <= rules <= NEWEST:
+    if not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
     check_messages(options["messages_per_block"])
     _check_delays(hardfork, delays)
-    if not VERSIONS[rules or DEFAULT].has_osaka:
+    if not VERSIONS[rules].has_osaka:
         newest = [PRAGUE, *(fork for fork in LATER_FORKS if fork.name == hardfork or fork in delays)][-1]
         if newest is OSAKA:
-            raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {DEFAULT}, or --hardfork prague")
+            raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
         if newest is not PRAGUE:
-            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule {newest.title} at genesis: use --rules {DEFAULT}")
+            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule {newest.title} at genesis: use --rules {NEWEST}")
         if options["transaction_gas_cap"]:
-            raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {DEFAULT}")
+            raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {NEWEST}")
     if options["transaction_gas_cap"] and hardfork == PRAGUE.name:
         raise InvalidConfig("--hardfork", "Prague does not support --transaction-gas-cap (EIP-7825): omit it, or use --hardfork osaka")
 
@@ -95,7 +95,7 @@ def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
 
 def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, Any]:
     """Convert the `FORK_OPTIONS` into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
-    version = options["rules"] or DEFAULT
+    version = options["rules"]
     values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
     values |= limit_parameters(version, options["messages_per_block"])
     if VERSIONS[version].has_osaka:
@@ -110,7 +110,7 @@ def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, 
 def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrade: Callable[[], Upgrade | None] = lambda: None) -> None:
     """Raise `StartupRefused` if the fork options in `given` differ from those of the existing network.
 
-    They are compared with the genesis file, because older releases did not save the fork options in `network.json`.
+    They are compared with the genesis file, because a stored `network.json` may lack the fork options.
     An option may also name the upgrade that the network has adopted since, which `read_upgrade` returns.
     """
     if not given.keys() & FORK_OPTIONS:
@@ -161,10 +161,9 @@ def read_message_limit(genesis_file: Path, upgrade: Upgrade | None = None) -> Se
 
 
 def limit_options(limit: SendingLimit) -> dict[str, Any]:
-    """Return the fields of `Options` with which a new network gets this limit. Defaults and older rules are left out."""
-    rules = limit.rules if DEFAULT < limit.rules <= NEWEST else None
-    is_default = limit.messages == SendingLimit.chosen(rules, None).messages
-    return {"rules": rules, "messages_per_block": None if is_default else min(limit.messages, MESSAGES_PER_BLOCK_MAX)}
+    """Return the fields of `Options` with which a new network gets this limit. The rules' default number of messages becomes None."""
+    is_default = limit == SendingLimit.chosen(limit.rules, None)
+    return {"rules": limit.rules, "messages_per_block": None if is_default else min(limit.messages, MESSAGES_PER_BLOCK_MAX)}
 
 
 def _later_flags(rules: int, schedule: Schedule, upgrade: Upgrade | None) -> list[str]:

@@ -6,8 +6,9 @@ from dataclasses import replace
 from typing import Any
 
 from primitives.errors import StartupRefused
+from primitives.rules import NEWEST
 from shardnet.client.hints import start_command
-from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS
+from shardnet.cluster.fork_options import FORK_OPTIONS, RULES_MIN, SCHEDULE_OPTIONS, read_message_limit
 from shardnet.cluster.layout import (
     EPOCHS_PER_YEAR,
     EPOCHS_PER_YEAR_MAX,
@@ -22,6 +23,7 @@ from shardnet.cluster.layout import (
     is_same_place,
     read_options,
 )
+from shardnet.cluster.upgrading.adopted import stored_upgrade
 
 NO_ECONOMY = "rules that have no economy"
 _DEFAULTS = Options()
@@ -41,6 +43,8 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
         check_range("epochs_per_year", given["epochs_per_year"], 1, EPOCHS_PER_YEAR_MAX)
     if base.epochs_per_year is None:
         base = replace(base, epochs_per_year=EPOCHS_PER_YEAR)  # Every new network has an economy.
+    if base.was_committees_auto:
+        base = replace(base, committees="auto", was_committees_auto=False)
     if given.keys() & SCHEDULE_OPTIONS:
         cleared: dict[str, Any] = dict.fromkeys(SCHEDULE_OPTIONS)
         base = replace(base, **cleared)
@@ -67,7 +71,19 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
             f"--fresh would delete the keys of a multi-machine network: resume it with {start_command(layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
+    if "rules" not in given:
+        given = given | {"rules": _fresh_rules(layout, stored)}
     return new_options(given, stored or _DEFAULTS)
+
+
+def _fresh_rules(layout: Layout, stored: Options | None) -> int:
+    """Return the protocol version of the network that --fresh replaces, including its upgrades.
+
+    Return the newest version if there is no such network, or if no new network can have its version.
+    """
+    limit = read_message_limit(layout.genesis, None if stored is None else stored_upgrade(layout, stored))
+    rules = (limit or stored or _DEFAULTS).rules
+    return rules if RULES_MIN <= rules <= NEWEST else NEWEST
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
@@ -77,6 +93,8 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     `NODE_OPTIONS` may change. Fork options are ignored here; `require_same_forks` checks them.
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
+    if given.get("committees") == "auto" and (stored.was_committees_auto or _auto_committees(stored) == stored.committees):
+        del given["committees"]
     if stored.only is not None and not is_same_place(replace(stored, **given), stored):
         raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
     for name in GENESIS_OPTIONS:
@@ -88,6 +106,10 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
                 f"leave {flag(name)} out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
             )
     return replace(stored, **given)
+
+
+def _auto_committees(options: Options) -> str:
+    return replace(options, committees="auto").chosen_committees
 
 
 def _shown(name: str, value: object) -> str:

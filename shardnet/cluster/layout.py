@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.rules import VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.config_text import parse_config
 from primitives.settings.message_limit import SendingLimit
 from primitives.settings.origins import ANY_ORIGIN
@@ -58,8 +58,9 @@ NODE_OPTIONS = tuple(name for name in _SAVED_SETTINGS if name != "keep")
 """Fields of `Options` that are also settings of each node, except `keep`. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
-_SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", *NODE_OPTIONS)
+_SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", "was_committees_auto", *NODE_OPTIONS)
 """Fields of `Options` that `network.json` holds only if they differ from their defaults."""
+_COMMITTEES = ("everyone", "sampled", "wide")
 _FLAGS = {each.name: each.flag for each in SETTINGS if each.flag}
 
 
@@ -80,9 +81,11 @@ class Options:
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
     committees: str = "auto"
-    """How shard committees are chosen: `everyone`, `sampled`, `wide` or `auto`. With `auto`, the network's size decides."""
-    rules: int | None = None
-    """Version of the protocol rules, from --rules. If None, a new network gets the default version."""
+    """How shard committees are chosen: `everyone`, `sampled`, `wide` or `auto`. With `auto`, a new network's size decides."""
+    was_committees_auto: bool = False
+    """True if `auto` chose the `committees` of an existing network. It then chooses again for the network that --fresh creates."""
+    rules: int = NEWEST
+    """The protocol version at genesis. An existing network may have one that `check` rejects for a new network."""
     messages_per_block: int | None = None
     """The number of messages that a block may send. If None, a new network gets the default of its rules."""
     hardfork: str | None = None
@@ -117,6 +120,10 @@ class Options:
         if self.committees == "auto":
             return "sampled" if self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards else "everyone"
         return self.committees
+
+    def resolved(self) -> Options:
+        """Return these options as an existing network has them: with the committees that `auto` chooses."""
+        return replace(self, committees=self.chosen_committees, was_committees_auto=True) if self.committees == "auto" else self
 
     @property
     def is_sampled(self) -> bool:
@@ -170,7 +177,12 @@ class Options:
         return f"http://{self.host_of(node)}:{self.metrics_port + node}/metrics"
 
     def check(self) -> None:
-        """Raise `InvalidConfig` if an option is out of range, two options contradict each other, or two ports collide."""
+        """Raise `InvalidConfig` if no new network can have these options."""
+        self.check_resumable()
+        check_fork_options(self.fork_options)
+
+    def check_resumable(self) -> None:
+        """Raise `InvalidConfig` if an option is out of range or two ports collide. Skip the fork options, which only genesis uses."""
         for name, least, most in (
             ("nodes", 1, NODES_MAX),
             ("validators_per_node", 1, 64),
@@ -182,9 +194,8 @@ class Options:
             ("chain_id_base", 1, 2**32 - 1),
         ):
             check_range(name, getattr(self, name), least, most)
-        if self.chosen_committees not in ("everyone", "sampled", "wide"):
+        if self.chosen_committees not in _COMMITTEES:
             raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
-        check_fork_options(self.fork_options)
         self._check_ports()
 
     @property
@@ -335,20 +346,26 @@ class Layout:
 
 
 def read_options(layout: Layout) -> Options | None:
-    """Return the options of the network in a folder, or None if it has none. Raise `StartupRefused` if its files are damaged."""
+    """Return the options of the network in a folder, or None if it has none. Raise `StartupRefused` if its files are damaged.
+
+    The genesis file decides the protocol version and the committees. A stored `network.json` may have `null` and `auto` in their place,
+    which stand for the defaults of the release that wrote it.
+    """
     if is_copied(layout):
         # The options must be reconstructed from the other files, which is slower.
         return _with_hosts(layout, read_copied(layout))
     try:
-        # Older releases did not store the fork options and `keep`.
+        # A stored file may also lack the fork options and `keep`.
         defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *_SPARSE_FIELDS)}
         stored: Any = defaults | read_json(layout.network)
         if "network_delay_ms" not in stored:
             stored["network_delay_ms"] = _genesis_delay_ms(layout)
         stored["epochs_per_year"] = _genesis_year(layout, stored["epochs_per_year"])
+        if stored["rules"] is None:
+            stored["rules"] = _DEFAULTS.rules  # It remains only if the genesis file is unreadable, and then no node starts.
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
-        return _with_hosts(layout, options)
+        return _with_hosts(layout, _with_genesis_choices(layout, options.resolved()))
     except FileNotFoundError:
         return None
     except UNUSABLE as error:
@@ -357,8 +374,18 @@ def read_options(layout: Layout) -> Options | None:
         raise StartupRefused(f"{layout.network} cannot be used ({cause}): {remedy}") from error
 
 
+def _with_genesis_choices(layout: Layout, options: Options) -> Options:
+    """Return `options` with the protocol version and the committees of the genesis file, or unchanged if that file is unreadable."""
+    with suppress(*UNUSABLE):  # the node reports a bad genesis
+        parameters = read_json(layout.genesis)["parameters"]
+        committees = parameters.get("committees", "everyone")
+        if committees in _COMMITTEES:
+            return replace(options, rules=SendingLimit.of_genesis(parameters).rules, committees=committees)
+    return options
+
+
 def _genesis_delay_ms(layout: Layout) -> int:
-    """Return the network delay in the genesis file, or the default. Releases before 0.6.0 stored it only there."""
+    """Return the network delay in the genesis file, or the default. A stored `network.json` may lack it."""
     with suppress(*UNUSABLE):  # the node reports a bad genesis
         return int(read_json(layout.genesis)["parameters"]["delta_ms"])
     return _DEFAULTS.network_delay_ms
@@ -425,7 +452,8 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
 
 
 def write_options(layout: Layout, options: Options) -> None:
-    """Store the network's options in its folder, atomically."""
+    """Store the network's resolved options in its folder, atomically."""
+    options = options.resolved()
     omitted = {*_DERIVED_FIELDS, *(name for name in _SPARSE_FIELDS if getattr(options, name) in (None, getattr(_DEFAULTS, name)))}
     stored = {name: value for name, value in asdict(options).items() if name not in omitted}
     replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
@@ -466,6 +494,6 @@ def read_copied(layout: Layout) -> Options:
             **limit_options(SendingLimit.of_genesis(parameters)),
         )
         committees = parameters.get("committees", "everyone")
-        return options if options.chosen_committees == committees else replace(options, committees=committees)
+        return options.resolved() if options.chosen_committees == committees else replace(options, committees=committees)
     except UNUSABLE as error:
         raise StartupRefused(f"the files of node {node} in {layout.folder} cannot be used ({error}): copy them there again") from error

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import FrameType
 from typing import Any, Protocol
@@ -23,7 +23,7 @@ from primitives.support.disks import describe_full_disk
 from primitives.support.json_files import read_json
 from primitives.support.texts import printable
 from shard.database.locks import take_lock
-from shardnet.client.hints import own_command, start_command, start_name, stop_command, suggesting_up
+from shardnet.client.hints import own_command, start_command, stop_command
 from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
 from shardnet.cluster.health import fetch_health
@@ -315,7 +315,7 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:
         process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute()), start_name()],
+            [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute())],
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=subprocess.STDOUT,
@@ -369,13 +369,10 @@ class _LogObserver:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Supervise the network in the folder given as first argument, and return the exit code.
-
-    The optional second argument is the command that started the network, which hints then suggest.
-    """
+    """Supervise the network in the folder given as first argument, and return the exit code."""
     layout = Layout(Path(arguments[0]))
     try:
-        with suggesting_up() if "up" in arguments[1:] else nullcontext(), lock_folder(layout):
+        with lock_folder(layout):
             Supervisor(layout, require_options(layout), _LogObserver(), READY_TIMEOUT_SECONDS).run()
     except UserError as error:
         print(error, flush=True)

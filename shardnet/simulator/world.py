@@ -23,7 +23,7 @@ from primitives.economy import COIN, STAKING, EconomyRules
 from primitives.genesis import Genesis, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
-from primitives.rules import DEFAULT, DRAFT
+from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.environment import Cancel
@@ -58,9 +58,9 @@ SETTLE_TIMEOUT_MS = 240_000
 def newest_parameters(
     shards: int, epoch_length: int, committees: Committees = Committees.SAMPLED, economy: EconomyRules | None = None
 ) -> Parameters:
-    """Return the parameters of a network that follows the default rules."""
+    """Return the parameters of a network that follows the newest rules."""
     return Parameters(
-        rules_version=DEFAULT,
+        rules_version=NEWEST,
         rules_draft=DRAFT,
         committees=committees,
         shard_count=shards,

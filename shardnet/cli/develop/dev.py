@@ -14,7 +14,7 @@ import click
 from primitives.dev_accounts import TEST_MNEMONIC
 from primitives.errors import InvalidConfig, PortInUse
 from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
-from primitives.rules import DEFAULT, VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.lists import split_list
 from primitives.settings.message_limit import SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
@@ -104,8 +104,8 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             type=int,
             metavar="VERSION",
             callback=lambda context, option, rules: _check_rules(rules),
-            show_default=str(DEFAULT),
-            help="Version of the protocol rules. 4 has cheaper messages between shards.",
+            show_default=str(NEWEST),
+            help="Protocol version of a new network. A --state file keeps its own.",
         ),
         messages_per_block,
         click.option(

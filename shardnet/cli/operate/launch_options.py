@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,51 +12,48 @@ import click
 
 from node.faults.personas.names import PERSONA_NAMES
 from primitives.errors import StartupRefused
-from primitives.rules import DEFAULT
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors
 from shardnet.cli.operate.saving import Saving, plan_saving, saving_options
-from shardnet.cli.options import Command, compilers, data_dir, delivery_nonces, given_options, network_options, stacked
+from shardnet.cli.options import compilers, data_dir, delivery_nonces, given_options, network_options, stacked
 from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.generation.storage import STORAGE_VARIABLE
 from shardnet.cluster.given import new_options
 from shardnet.cluster.layout import Layout, how_to_start, read_hosts
 
-
-def launch_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
-    """Return a decorator that adds the options, whose values go to `parse_launch`. `rules` is the default shown in --help."""
-    return stacked(
-        network_options(rules),
-        access_options,
-        alloc_options,
-        data_dir,
-        click.option(
-            "--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on."
-        ),
-        click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]"),
-        click.option("--log-format", type=click.Choice(["text", "json"]), help="Format of the logs.  [default: text]"),
-        click.option(
-            "--persona",
-            "personas",
-            multiple=True,
-            metavar="NAME@NODE",
-            help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
-        ),
-        click.option(
-            "--abi",
-            "abi_paths",
-            multiple=True,
-            type=click.Path(path_type=Path),
-            metavar="PATH",
-            help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
-        ),
-        compilers,
-        delivery_nonces,
-        saving_options,
-        click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options."),
-        click.option("--yes", is_flag=True, help="Do not ask before deleting."),
-    )
+launch_options = stacked(
+    network_options(),
+    access_options,
+    alloc_options,
+    data_dir,
+    click.option(
+        "--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on."
+    ),
+    click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]"),
+    click.option("--log-format", type=click.Choice(["text", "json"]), help="Format of the logs.  [default: text]"),
+    click.option(
+        "--persona",
+        "personas",
+        multiple=True,
+        metavar="NAME@NODE",
+        help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
+    ),
+    click.option(
+        "--abi",
+        "abi_paths",
+        multiple=True,
+        type=click.Path(path_type=Path),
+        metavar="PATH",
+        help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
+    ),
+    compilers,
+    delivery_nonces,
+    saving_options,
+    click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options."),
+    click.option("--yes", is_flag=True, help="Do not ask before deleting."),
+)
+"""Decorator that adds the options whose values go to `parse_launch`."""
 
 
 @dataclass(frozen=True, slots=True)

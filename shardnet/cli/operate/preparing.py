@@ -74,10 +74,13 @@ def prepare(launch: Launch) -> Prepared:
     saving = launch.saving
     given = saving.given
     stored = None if launch.is_fresh else read_options(layout)
-    if stored is not None:
+    if stored is None:
+        options = fresh_options(layout, given)
+        options.check()
+    else:
         require_same_forks(layout.genesis, given, partial(stored_upgrade, layout, stored))
-    options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
-    options.check()
+        options = merge_options(stored, given)
+        options.check_resumable()
     _check_keep(layout, options, stored, "keep" in given)
     saving.check(layout, options, is_new=stored is None)
     options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)

@@ -12,7 +12,6 @@ import click
 from primitives.settings.retention import KEEP_ALL
 from primitives.support.texts import printable
 from shardnet.cli.options import stacked
-from shardnet.client.hints import start_name
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.settings.last_start import Start, record_start
 from shardnet.cluster.settings.names import OF_ONE_CHAIN, PATH_LISTS, SAVABLE, WITH_SAVED_OPTION, can_save, spell, variable_of
@@ -96,7 +95,7 @@ def describe_unsaved(start: Start) -> Iterator[str]:
     """Yield the lines that name the settings which the next start must be given again."""
     savable = [name for name in start.unsaved if can_save(name)]
     if savable:
-        yield f"not saved for the next start, unless you give them with {start_name()} --save: {_spelled(start, savable)}"
+        yield f"not saved for the next start, unless you give them with start --save: {_spelled(start, savable)}"
     if others := [name for name in start.unsaved if name not in savable]:
         yield f"for this start only, and never saved: {_spelled(start, others)}"
 

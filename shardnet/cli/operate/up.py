@@ -1,4 +1,4 @@
-"""`shardnet up`: creates or resumes a local network, in the foreground by default. Scripts rely on its defaults and output."""
+"""`shardnet up`: creates or resumes a local network, in the foreground by default."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from shardnet.cli.operate.preparing import Prepared, prepare
 from shardnet.cli.operate.saving import print_start
 from shardnet.cli.options import as_json, print_json
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.client.hints import stop_command, suggesting_up
+from shardnet.client.hints import stop_command
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.year import describe_year
@@ -23,14 +23,13 @@ from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
 
 
 @click.command(epilog="Example: shardnet up --nodes 4 --shards 2\nIn a clone: make up ARGS=--detach")
-@launch_options()
-@click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
+@launch_options
+@click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet stop.")
 @as_json
-@suggesting_up()
 def up(detach: bool, as_json: bool, **values: Any) -> None:
     """Start a local network with one process per node, or resume the one in the folder.
 
-    It runs in the foreground unless you add --detach, and a new network uses protocol version 3.
+    It runs in the foreground unless you add --detach.
     """
     launch = parse_launch(values)
     layout = launch.layout

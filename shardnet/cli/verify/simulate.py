@@ -10,7 +10,7 @@ from click.core import ParameterSource
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
-from primitives.rules import DEFAULT, NEWEST
+from primitives.rules import NEWEST
 from shardnet.cli.options import as_json, print_json
 from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX, TrafficOptions, traffic_options
 
@@ -55,7 +55,7 @@ if TYPE_CHECKING:
     "--rules",
     "rules_version",
     type=click.IntRange(2, NEWEST),
-    show_default=f"{DEFAULT}, or chosen by the seed",
+    show_default=f"{NEWEST}, or chosen by the seed",
     help="Version of the protocol rules. Half of the networks that the seed chooses reach it by an upgrade.",
 )
 @click.option(

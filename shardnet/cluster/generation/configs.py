@@ -12,7 +12,6 @@ from primitives.settings.config_text import parse_config
 from primitives.support.disks import disk_remedy
 from primitives.support.json_files import UNUSABLE
 from primitives.support.texts import read_text
-from shardnet.client.hints import start_name
 from shardnet.cluster.generation.toml_edits import add_setting, comment_out
 from shardnet.cluster.layout import Layout, Options, flag, replace_file
 
@@ -53,11 +52,11 @@ def update_configs(layout: Layout, options: Options, personas: Mapping[int, str]
             if "persona" in settings:
                 text = comment_out(text, "persona")
                 again = f"--persona {settings['persona']}@{node}"
-                warnings.append(f"the persona in {layout.config(node)} is now a comment: to use it with {start_name()}, add {again}")
+                warnings.append(f"the persona in {layout.config(node)} is now a comment: to use it with start, add {again}")
             for name, port in (("rpc_port", options.rpc_port_of(node)), ("metrics_port", options.metrics_port + node)):
                 if options.only is None and settings.get(name, port) != port:
                     why = f"{name} in {layout.config(node)} is {settings[name]}, but commands look for the node at {port}"
-                    warnings.append(f"{why}: restore it, and change ports with {start_name()} {flag(name)}")
+                    warnings.append(f"{why}: restore it, and change ports with start {flag(name)}")
             if "log_file" not in settings:
                 text = add_setting(text, "log_file", layout.log(node).name)
             if log_format is not None and "log_format" not in settings:

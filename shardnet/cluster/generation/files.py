@@ -150,7 +150,7 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
 
 def move_network(layout: Layout, options: Options) -> None:
     """Write the network's new ports and host into all node configurations. Raise `InvalidConfig` if a file cannot be read."""
-    options.check()
+    options.check_resumable()
     before = require_options(layout)
     numbers = {layout.peer_address(options, node).rpartition(":")[2]: node for node in range(options.nodes)}
     for node in range(options.nodes):
