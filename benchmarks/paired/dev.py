@@ -42,8 +42,8 @@ MINE_RUN = f"mining {RUN_BLOCKS:,} blocks"
 SET_BALANCE = "anvil_setBalance"
 START = "start"
 CALLBACK = "call to another shard until its callback"
-RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, MINE_RUN: 0.4, START: 0.8, CALLBACK: 0.4}
-"""Target for each step, as a multiple of the other node's time. `MINE_RUN` is against 0.4.0, and the last two against 0.3.0."""
+RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, MINE_RUN: 1.1, START: 0.8, CALLBACK: 0.4}
+"""Target for each step, as a multiple of the other node's time. `MINE_RUN` is against another `dev`, the last two against `up`."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 1.0, "callTracer": 2.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""
 QUERY_RATIOS_MAX = {"eth_simulateV1": 3.0, "eth_createAccessList": None, "prestateTracer": None}
@@ -276,8 +276,5 @@ def dev(against: Path | None, rounds: int, starts: int, as_json: bool) -> None:
     if starts:
         figures += measure_against_up(command, starts, rounds)
     if starts and against is not None:
-        try:
-            figures += measure_mining_against(command)
-        except UserError as error:  # The first releases have no `dev`.
-            click.echo(f"mining is not compared: {error}", err=True)
+        figures += measure_mining_against(command)
     show(figures, as_json)

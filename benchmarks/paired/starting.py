@@ -20,9 +20,9 @@ STATUS = "status"
 ALONE = "up --nodes 1"
 DEV = "dev"
 NO_SLOWER = 1.1
-"""Target for a step that release 0.3.0 also runs. It allows 10 % for noise."""
+"""Target for a step that both installations run. It allows 10 % for noise."""
 STEPS = {UP: (UP, NO_SLOWER), STATUS: (STATUS, NO_SLOWER), ALONE: (ALONE, NO_SLOWER), DEV: (ALONE, RATIOS_MAX[START])}
-"""For each step: the other installation's step to compare it with, and the target for the ratio if that is release 0.3.0."""
+"""For each step: the other installation's step to compare it with, and the target for the ratio."""
 STATUS_RUNS = 3
 
 
@@ -51,10 +51,7 @@ def _time_round(other: tuple[str, ...], is_other_first: bool) -> tuple[dict[str,
 @click.option("--rounds", type=click.IntRange(1, 100), default=PAIRS, show_default=True, help="Number of rounds, after one to warm up.")
 @as_json
 def start_times(against: Path, rounds: int, as_json: bool) -> None:
-    """Time up, status and dev relative to another installation of shardnet, alternating between the two.
-
-    The targets apply to a comparison with release 0.3.0 (commit c632a9e).
-    """
+    """Time up, status and dev relative to another installation of shardnet, alternating between the two."""
     other = other_command(against)
     measured = []
     figures = []

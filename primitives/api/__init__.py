@@ -4,8 +4,7 @@ The schemas in `rpc.discover` and the page docs/reference/results.md are generat
 records and fields. `forms` has the base class and the conversions to and from JSON. Each other module has the records of one subject.
 
 Invariants:
-- A released field keeps its name and type.
-- A field that an older node may lack has a default, so that today's commands can read that node's results.
+- A field that a node of the preceding release lacks has a default, so that commands work during a rolling upgrade.
 - A field that today's nodes omit on purpose defaults to `UNSET`. All other fields are always present, even if they are null.
 - These modules import only msgspec and each other, because every command imports some of them when it starts.
 """

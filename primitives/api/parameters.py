@@ -40,7 +40,7 @@ class GenesisId(Record, kw_only=True):
 
 
 class UpgradeState(GenesisId, kw_only=True):
-    """The part of `NetworkParameters` that does not come from the table of parameters. Nodes older than 0.4.0 report no versions."""
+    """The part of `NetworkParameters` that does not come from the table of parameters. A rollup's server reports no versions."""
 
     active_version: BlockVersion | UnsetType = UNSET
     """The block version that is in force now."""

@@ -1,6 +1,6 @@
 """Parses the text of a node.toml. It is TOML, except that the setting `storage` may be repeated with an equal value.
 
-`genesis` and `up` write that line for a new network. Scripts for 0.7.0, which did not, add it themselves.
+Stored files have such a repetition if a script added the line that `genesis` or `up` had already written.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ TOOL_PHRASES = (
     "giant issue aisle success illegal bike spike question tent bar rely arctic "
     "volcano long crawl hungry vocal artwork sniff fantasy very lucky have athlete",
 )
-"""The defaults of Truffle, `ganache -d`, Substrate and Ethereum's devnet tools. They only get a warning, because releases accept them."""
+"""The defaults of Truffle, `ganache -d`, Substrate and Ethereum's devnet tools. A user who specifies one gets a warning."""
 PUBLIC_ACCOUNTS = 20
 """Number of a phrase's accounts that development tools print, with their keys."""
 

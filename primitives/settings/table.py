@@ -31,7 +31,7 @@ class Setting(NamedTuple):
     is_required: bool = False
     """Whether the setting has no default."""
     is_strict: bool = False
-    """Whether an invalid variable stops a node under Compose. True for those that 0.5.0 passed on (docs/decisions/settings.md)."""
+    """Whether an invalid variable stops a node under Compose."""
 
 
 SETTINGS = (

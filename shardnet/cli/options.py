@@ -127,7 +127,8 @@ def network_options() -> Callable[[Command], Command]:
             "--epochs-per-year",
             type=int,
             show_default="365",
-            help="Epochs over which a year's new coins are issued, 1 to 100000. With more, stakes and the minimum deposit grow more slowly.",
+            help="Epochs over which a year's new coins are issued, 1 to 100000. "
+            "With more, stakes and the minimum deposit grow more slowly.",
         ),
         click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
         click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),

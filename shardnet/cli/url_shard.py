@@ -44,13 +44,10 @@ def require_known_shard() -> None:
 
 
 def warn_of_url_shard(context: click.Context, option: click.Parameter, shard: int | None, only_with: str | None = None) -> int | None:
-    """Return `shard`. Warn if it is a default that differs from the shard of the --rpc URL. None stands for every shard.
-
-    --json gets no warning, because programs of earlier releases may parse both output streams together.
-    """
+    """Return `shard`. Warn if it is a default that differs from the shard of the --rpc URL. None stands for every shard."""
     url = context.params.get("rpc")
     is_unused = _is_given(context, "is_script") or (only_with is not None and not _is_given(context, only_with))
-    if not isinstance(url, str) or is_unused or _is_given(context, option.name) or _is_given(context, "as_json"):
+    if not isinstance(url, str) or is_unused or _is_given(context, option.name):
         return shard
     with suppress(UserError):  # The command's own requests report a node that fails.
         named = _find_shard(url)

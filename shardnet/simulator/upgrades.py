@@ -24,8 +24,6 @@ WALLETS = 2
 """Number of accounts that `Upgrading` needs at the end of `World.wallets`."""
 SECOND_SHARE = 0.6
 """Probability that a second upgrade follows the first, if there is a later version."""
-DRAWN_RULES_MAX = 3
-"""The newest rules that `draw_upgrades` chooses. More choices would change the plan of every seed."""
 REAL_ENGINES_SHARE = 0.06
 REACHED_SHARE = 0.5
 """Probability that a network reaches the rules that a user has named by an upgrade. The others start with them."""
@@ -102,7 +100,7 @@ def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
     rules_version, schedule = rng.choice(starts) if has_staking else (1, {})
     genesis = UpgradePlan(rules_version, schedule, ()).apply_to(Parameters())
     versions = [GENESIS_VERSION]
-    choices = [version for rules in range(1, DRAWN_RULES_MAX + 1) for version in versions_under(rules)]
+    choices = [version for rules in VERSIONS for version in versions_under(rules)]
     for share in (1.0, SECOND_SHARE):
         later = [version for version in choices if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
         if later and rng.random() < share:

@@ -17,7 +17,7 @@ from primitives.votes import Proposal, VoteKind
 from shardnet.simulator import drawn
 from shardnet.simulator.node.process import NodeProcess
 from shardnet.simulator.runs import finish_upgrades, play
-from shardnet.simulator.upgrades import DRAWN_RULES_MAX, WALLETS, UpgradePlan, Upgrading, accept
+from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, accept
 from shardnet.simulator.workload import sign
 from shardnet.simulator.world import World, newest_parameters
 from tests.simulation.cluster import Cluster
@@ -193,7 +193,7 @@ def test_drawn_networks_start_from_all_rules_and_reach_every_version():
     plans = [network.upgrades for network in networks if network.upgrades]
     assert {plan.rules_version for plan in plans} == {1, 2, 3}
     reached = {version for plan in plans for version in plan.versions}
-    assert reached == {version for version, upgrade in UPGRADES.items() if upgrade.rules_version <= DRAWN_RULES_MAX}
+    assert reached == set(UPGRADES)
     assert {len(plan.versions) for plan in plans} == {0, 1, 2}
     assert {network.executors for network in networks if network.upgrades} >= {"stand-in", "both"}
 

@@ -42,7 +42,7 @@ WARNED = {
     "--prune-history?": _KEEPS_HISTORY, "--transaction-block-keeper=": _KEEPS_HISTORY, "--max-persisted-states=": _KEEPS_HISTORY,
     "--preserve-historical-states": "a dump holds only the latest state, so use shardnet dev --state to save the history",
 }  # fmt: skip
-"""Flags that change results in anvil, each with the behaviour here. Released programs pass them, so they only cause a warning."""
+"""Flags that set anvil's resource limits, each with the behaviour here. They only cause a warning, so that anvil's command lines run."""
 REFUSED = {
     "--fork-transaction-hash=": "use --fork-block-number",
     "--mnemonic-random?": "give a phrase with --mnemonic", "--mnemonic-seed-unsafe=": "give a phrase with --mnemonic",
@@ -86,14 +86,13 @@ def last_host(context: click.Context, option: click.Parameter, hosts: Sequence[s
     return hosts[-1] if hosts else DEFAULT_HOST
 
 
-def lenient_number(minimum: int, maximum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:
-    """Return a flag's number, at most `maximum`. Earlier releases accept any text, so an invalid one only causes a warning."""
+def capped_number(minimum: int, maximum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:
+    """Return a flag's number, lowered to `maximum`. Raise `click.BadParameter` unless it is a whole number of at least `minimum`."""
     if text is None:
         return None
-    if _NUMBER.fullmatch(text) and int(text) >= minimum:
-        return min(int(text), maximum)
-    warn(context, f"{option.opts[0]} is ignored: write a whole number of at least {minimum}")
-    return None
+    if not _NUMBER.fullmatch(text) or int(text) < minimum:
+        raise click.BadParameter(f"{text!r} is not valid: write a whole number of at least {minimum}")
+    return min(int(text), maximum)
 
 
 def _code_size(context: click.Context, option: click.Parameter, text: str | None) -> int | None:
@@ -193,7 +192,7 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--slots-in-an-epoch",
         "slots_per_epoch",
-        callback=partial(lenient_number, 0, 2**64),
+        callback=partial(capped_number, 0, 2**64),
         metavar="BLOCKS",
         help="Keep the block tag safe this many blocks behind latest, and finalized twice as many.",
     ),

@@ -8,7 +8,7 @@ from functools import partial
 
 import click
 
-from shardnet.cli.develop.anvil_flags import Decorator, lenient_number
+from shardnet.cli.develop.anvil_flags import Decorator, capped_number
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev.settings import FORK_BACKOFF_MS, FORK_TIMEOUT_MS, ForkOption
 
@@ -48,7 +48,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     ),
     click.option(
         "--fork-chain-id",
-        callback=partial(lenient_number, 1, 2**64),
+        callback=partial(capped_number, 1, 2**64),
         metavar="ID",
         help="Chain id of the first forked shard, in place of its chain's own.",
     ),
@@ -63,7 +63,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--timeout",
         "fork_timeout_ms",
-        callback=partial(lenient_number, 1, _NUMBER_MAX),
+        callback=partial(capped_number, 1, _NUMBER_MAX),
         metavar="MS",
         show_default=str(FORK_TIMEOUT_MS),
         help="Time for a forked chain to respond.",
@@ -71,7 +71,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--retries",
         "fork_retries",
-        callback=partial(lenient_number, 0, _NUMBER_MAX),
+        callback=partial(capped_number, 0, _NUMBER_MAX),
         metavar="COUNT",
         show_default="depends on the cause",
         help="Retries of a failed request to a forked chain.",
@@ -79,7 +79,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--fork-retry-backoff",
         "fork_backoff_ms",
-        callback=partial(lenient_number, 0, _NUMBER_MAX),
+        callback=partial(capped_number, 0, _NUMBER_MAX),
         metavar="MS",
         show_default=str(FORK_BACKOFF_MS),
         help="Pause before the first retry. It doubles up to 4 s.",

@@ -112,7 +112,6 @@ def simulate(
         shards = KINDS[kinds[0]].draw(seed).shards
         report = KINDS[kinds[0]].run(seed, faults, rules_version)
     elif drawn:
-        _warn_of_ignored_options()
         report = run_drawn(seed, nodes, shards, views, faults, rules=rules)
     else:
         report = run(
@@ -173,13 +172,8 @@ def _reject_drawn_options(personas: tuple[str, ...], committees: str) -> None:
         raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
     if committees != "everyone":
         raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
-
-
-def _warn_of_ignored_options() -> None:
-    """Name the options that --drawn overrides. Released versions accept them, so they are not rejected."""
-    for name in ("signatures", "executors"):
-        if option := _first_given(name):
-            click.echo(f"warning: {option} has no effect, because --drawn chooses it by the seed: leave one out", err=True)
+    if option := _first_given("signatures", "executors"):
+        raise InvalidConfig("--drawn", f"{option} conflicts with --drawn, which chooses it by the seed: leave one out")
 
 
 def _reject_network_options(flag: str) -> None:

@@ -16,7 +16,7 @@ from shardnet.cluster.layout import Layout, Options, changed_settings, is_copied
 
 
 def store_settings(layout: Layout, options: Options, names: Collection[str]) -> None:
-    """Write the `NODE_OPTIONS` in `names` to every node's config file. A default value is removed, so older releases can read it."""
+    """Write the `NODE_OPTIONS` in `names` to every node's config file. A setting with its default value is removed."""
     changed = changed_settings(options)
 
     def edit(text: str) -> str:

@@ -1,6 +1,6 @@
 """Stores the settings of `up --save` (docs/decisions/settings.md).
 
-Nodes read them from their own `node.toml`, as in every release. `saved-settings.json` holds them for the files that `up` writes later:
+Nodes read them from their own `node.toml`. `saved-settings.json` holds them for the files that `up` writes later:
 those of `--fresh`, and of a node whose folder was deleted.
 """
 

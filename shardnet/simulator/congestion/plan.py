@@ -133,4 +133,5 @@ def draw_congestion(seed: int) -> CongestionPlan:
         stall_ms=rng.randint(*STALL_MS) if rng.random() < STALLED_SHARE else 0,
         lacking=frozenset(rng.sample(range(nodes), lacking)),
         restarted=frozenset(rng.sample(range(nodes), restarted)),
+        messages_per_block=MESSAGES_PER_BLOCK,  # The loads would not fill wider blocks.
     )

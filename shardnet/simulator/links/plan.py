@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from primitives.blocks import TRANSACTION_BYTES_MAX
+from primitives.limits import MESSAGES_PER_BLOCK
 from shardnet.simulator.congestion.loads import RECIPIENT, Load, Payment
 from shardnet.simulator.congestion.plan import ACCIDENTS_SHARE, STALL_MS, STALLED_SHARE, CongestionPlan
 from shardnet.simulator.drawn import draw
@@ -68,6 +69,7 @@ def draw_links(seed: int) -> LinksPlan:
         stall_ms=rng.randint(*STALL_MS) if loads and rng.random() < STALLED_SHARE else 0,
         lacking=frozenset(),
         restarted=frozenset(),
+        messages_per_block=MESSAGES_PER_BLOCK if loads else None,
         shard_count=shards,
         bandwidths=tuple(Bandwidth(rng.choice(rates), rng.choice(rates)) for _ in range(nodes)),
         large=(*large, large_payment(rng.randrange(shards), DATA_BYTES_MAX)),

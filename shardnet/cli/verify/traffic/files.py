@@ -41,7 +41,7 @@ COLUMNS = {
     "blocks.csv": ("shards", *_BLOCK_COLUMNS, "messages_delivered", "transactions"),
 }
 _FIRST_WIDTHS = {"summary.csv": 22, "transactions.csv": 16, "blocks.csv": 12}
-"""Number of columns in the first release of each table. Later releases only append columns."""
+"""The fewest columns that a stored table has. New columns are only appended."""
 
 
 @contextmanager
