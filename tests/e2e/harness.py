@@ -17,10 +17,9 @@ from typing import Any
 
 from prometheus_client.parser import text_string_to_metric_families
 
+from shardnet.cli.operate.storage_option import new_storage
 from shardnet.client.rpc import CallRefused, Client, Unreachable
-from shardnet.cluster.generation.default_storage import gets_default_storage
 from shardnet.cluster.generation.files import write_network
-from shardnet.cluster.generation.storage import COMPACT
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
@@ -40,7 +39,7 @@ EVENT_SECONDS_MAX = HANG_TIMEOUT_SECONDS
 def options_of_up(**given: Any) -> Options:
     """Return the options that `shardnet up` gives a new network. `Options` alone has the storage format of folders without the setting."""
     options = Options(**given)
-    return replace(options, storage=COMPACT) if gets_default_storage(options, given) else options
+    return options if "storage" in given else new_storage(options, given)
 
 
 def make_options(nodes: int = NODES, **changes: Any) -> Options:

@@ -18,7 +18,7 @@ from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import new_accounts, new_alloc
 from shardnet.cli.operate.launch_options import Launch
-from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resumed_storage
+from shardnet.cli.operate.storage_option import new_storage, resumed_storage
 from shardnet.cli.options import require_node
 from shardnet.cli.warnings import (
     is_exposed_here,
@@ -35,10 +35,9 @@ from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
-from shardnet.cluster.generation.default_storage import mark_default_storage, unmark_default_storage
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
-from shardnet.cluster.generation.storage import is_development_chain, restore_compact
+from shardnet.cluster.generation.storage import FULL, is_development_chain, refuse_full, restore_compact
 from shardnet.cluster.given import fresh_options, merge_options
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, is_same_place, read_options
 from shardnet.cluster.processes import require_free_ports
@@ -83,7 +82,7 @@ def prepare(launch: Launch) -> Prepared:
         options.check_resumable()
     _check_keep(layout, options, stored, "keep" in given)
     saving.check(layout, options, is_new=stored is None)
-    options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)
+    options = new_storage(options, given, layout) if stored is None else resumed_storage(layout, options)
     accounts, allocated = _check_accounts(launch, options, stored)
     misbehaving = _check_personas(layout, options, stored, launch.personas)
     _warn(require_free_ports(options))
@@ -94,8 +93,6 @@ def prepare(launch: Launch) -> Prepared:
         _clear(layout, launch.is_confirmed)
     require_room(layout.folder)
     _write(layout, options, stored, accounts, allocated)
-    if is_default_storage:
-        mark_default_storage(layout, options)
     if stored is not None and "keep" in given:
         store_keep(layout, options)
     _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
@@ -156,8 +153,6 @@ def _apply_settings(layout: Layout, options: Options, given: list[str], accounts
     """Save the `given` settings of the nodes, which override their environment variables. Restore missing faucet keys."""
     for name in given:
         os.environ.pop(PREFIX + name.upper(), None)
-    if "storage" in given:
-        unmark_default_storage(layout, options)
     if given:
         store_settings(layout, options, given)
     if accounts is not None:
@@ -176,15 +171,12 @@ def warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) 
         click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
 
-def _check_and_rebuild(layout: Layout, stored: Options, given: dict[str, Any]) -> list[int]:
-    """Check that an existing network can resume, and repair its files. Return the nodes that lost their keys.
-
-    A storage format that is ignored is removed from `given`.
-    """
+def _check_and_rebuild(layout: Layout, stored: Options, given: Mapping[str, Any]) -> list[int]:
+    """Check that an existing network can resume, and repair its files. Return the nodes that lost their keys."""
     inventories = take_inventories(layout, stored)
     compact = [node for node, inventory in inventories.items() if inventory.is_compact]
-    if keeps_compact(layout, given, compact):
-        del given["storage"]
+    if given.get("storage") == FULL:
+        refuse_full(layout, compact)
     _warn(require_intact_copies(layout, stored, list(inventories.values())))
     followers = rebuild_nodes(layout, stored)
     _warn(restore_compact(layout, stored, compact))

@@ -15,7 +15,6 @@ from node.hosting.genesis import load_genesis
 from node.hosting.names import STORE
 from shard.database import LevelDatabase
 from shardnet.cli.operate.display import print_addresses
-from shardnet.cluster.generation.default_storage import has_default_storage
 from shardnet.cluster.layout import Layout, require_options
 from tests.shardnet.cli.operate.test_keep import files
 from tests.shardnet.cli.operate.test_keep import start as start
@@ -54,18 +53,13 @@ def test_new_networks_are_compact_and_development_chains_are_not(start, folder, 
     assert "compact" not in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("creation", ["up", "fresh", "genesis"])
-def test_network_that_is_compact_by_default_continues_with_full_until_compact_is_chosen(start, folder, capsys, creation):
-    assert (run("genesis", "--out", folder) if creation == "genesis" else start()) == 0
-    if creation == "fresh":
-        assert start("--fresh", "--yes") == 0
+def test_network_that_is_compact_by_default_rejects_the_full_format(start, folder, capsys):
+    assert start() == 0
     write_compact_record(folder, 2)
-    for _ in range(2):
-        capsys.readouterr()
-        assert (start("--storage", "full"), set(settings(folder))) == (0, {COMPACT})
-        assert "this network stays compact" in capsys.readouterr().err
-        assert require_options(Layout(folder)).storage == COMPACT
-    assert [start("--storage", COMPACT), start("--storage", "full")] == [0, 2]
+    (folder / "node-2" / "default-storage.txt").write_text("A stored folder may have this file.")
+    assert (start("--storage", "full"), settings(folder)) == (2, [COMPACT] * 4)
+    assert "the databases of node 2 are compact, which is permanent: omit --storage full" in capsys.readouterr().err
+    assert (start(), require_options(Layout(folder)).storage) == (0, COMPACT)
 
 
 def test_compact_storage_is_saved_and_full_leaves_no_trace(start, folder, monkeypatch):
@@ -110,7 +104,6 @@ def test_machines_and_manifests_get_the_setting(folder, tmp_path):
     assert run("genesis", "--out", folder, "--hosts", "a,b") == 0
     assert settings(folder / "hosts" / "b") == [COMPACT]
     assert require_options(Layout(folder / "hosts" / "b")).storage == COMPACT
-    assert has_default_storage(Layout(folder / "hosts" / "b"))
     assert run("genesis", "--kubernetes", tmp_path / "k8s", "--nodes", 2) == 0
     data = next(yaml.safe_load_all((tmp_path / "k8s" / "network.yaml").read_text()))["data"]
     assert [tomllib.loads(data[f"shardnet-{node}.toml"])["storage"] for node in range(2)] == [COMPACT] * 2
