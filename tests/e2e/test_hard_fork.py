@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from primitives.rules import NEWEST
+from primitives.upgrades import version_of
 from shardnet.client.rpc import CallRefused
 from shardnet.cluster.generation.toml_edits import add_setting
 from shardnet.cluster.processes import stop_nodes
@@ -15,7 +17,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
-AMSTERDAM = 32
+AMSTERDAM = version_of(NEWEST, "amsterdam")
 WITHOUT_AMSTERDAM = (
     f"import runpy, primitives.forks; del primitives.forks.UPGRADES[{AMSTERDAM}]; runpy.run_module('shardnet', run_name='__main__')"
 )
@@ -63,7 +65,7 @@ def test_four_nodes_adopt_amsterdam_under_load_and_lose_no_message(tmp_path):
         with pytest.raises(CallRefused):
             cluster.client().call("eth_call", SLOTNUM, old_block)
         assert [versions(cluster, node) for node in range(4)] == [(AMSTERDAM, 0)] * 4
-        assert "already runs rules 3, amsterdam" in succeed(cluster, "upgrade", "--hardfork", "amsterdam").stdout
+        assert f"already runs rules {NEWEST}, amsterdam" in succeed(cluster, "upgrade", "--hardfork", "amsterdam").stdout
         require_no_protocol_penalty(cluster)
 
         command = outdated_observer(cluster, tmp_path / "observer")
@@ -98,12 +100,13 @@ def test_two_thirds_of_the_weight_change_nothing_and_an_acceptance_survives_a_re
         cluster.wait_growth(2, 3)
         assert [versions(cluster, node) for node in range(3)] == [(1, AMSTERDAM), (1, AMSTERDAM), (1, 0)]
         require_no_protocol_penalty(cluster)
-        assert "node 1  runs rules 3, osaka; has accepted rules 3, amsterdam (provisional)" in succeed(cluster, "status").stdout
+        status = succeed(cluster, "status").stdout
+        assert f"node 1  runs rules {NEWEST}, osaka; has accepted rules {NEWEST}, amsterdam (provisional)" in status
 
         assert upgrade_at(cluster, 1, "--withdraw").returncode == 0
         cluster.kill(0, 1)
         config = cluster.layout.config(2)
-        config.write_text(add_setting(config.read_text(), "upgrade_to", "rules 3, amsterdam"))
+        config.write_text(add_setting(config.read_text(), "upgrade_to", f"rules {NEWEST}, amsterdam"))
         cluster.start(0, 1)
         restart(cluster, 2)
         cluster.wait_ready()

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from primitives.rules import NEWEST
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, make_options
 from tests.readme import EXAMPLES, README
@@ -91,7 +92,7 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc", PACKAGES / "viem")
     assert len([shown for _, shown in EXAMPLES if shown]) == README.count("```text") - 1 > 0
     output = run_examples(EXAMPLES, ROOT / ".venv", tmp_path)
-    assert "protocol  version 4\n" in output
+    assert f"protocol  version {NEWEST}\n" in output
     assert output.count(" recovered after ") == 6
     assert "shardnet start continues the chains" in output
     assert "= 4 passed in" in output

@@ -7,7 +7,6 @@ from primitives.forks import GENESIS_VERSION
 from primitives.limits import MESSAGES_PER_BLOCK, MESSAGES_PER_BLOCK_MAX, WIDE_LIMITS, BlockLimits, limit_parameters
 from primitives.parameters import Parameters
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES
-from primitives.rules import DEFAULT
 from primitives.upgrades import version_of
 from shard.inbound_budget import deliveries_max
 
@@ -18,8 +17,7 @@ def made(rules_version, messages=None):
     return Parameters(rules_version=rules_version, gas_limit=200_000_000, **limit_parameters(rules_version, messages))
 
 
-def test_default_network_keeps_its_rules_and_limits():
-    assert DEFAULT == 3
+def test_rules_before_4_keep_their_limits():
     assert made(3) == made(3, MESSAGES_PER_BLOCK) == Parameters(rules_version=3, gas_limit=200_000_000)
     assert made(3).limits(GENESIS_VERSION) == made(2).limits(version_of(3, "amsterdam")) == (500, 200_000, 10_000)
 

@@ -87,10 +87,7 @@ def test_failing_seed_prints_a_replay_command(tmp_path: Path, monkeypatch: pytes
     assert "0 seeds passed, 1 failed" in told
 
 
-def test_simulate_warns_about_the_options_that_drawn_ignores() -> None:
-    words = ["--seed", "1", "--drawn", "--nodes", "1", "--shards", "1", "--views", "2", "--faults", "none"]
-    plain = CliRunner().invoke(simulate, words)
-    warned = CliRunner().invoke(simulate, [*words, "--signatures", "bls", "--executors", "fast"])
-    assert (plain.exit_code, plain.stderr) == (0, "")
-    assert (warned.exit_code, warned.stdout) == (0, plain.stdout)
-    assert [line.split()[:2] for line in warned.stderr.splitlines()] == [["warning:", "--signatures"], ["warning:", "--executors"]]
+@pytest.mark.parametrize(("option", "value"), [("--signatures", "bls"), ("--executors", "fast")])
+def test_simulate_rejects_the_options_that_drawn_chooses(option: str, value: str) -> None:
+    refused = CliRunner().invoke(simulate, ["--seed", "1", "--drawn", option, value])
+    assert f"{option} conflicts with --drawn" in str(refused.exception)

@@ -97,7 +97,7 @@ def test_bad_request_is_rejected_before_a_network_starts(benchmark, words, error
 
 def test_full_outbox_is_named_in_place_of_the_backlog():
     rows = compare([SMALL, replace(LARGE, per_second=500.0, used_share=0.05)], 50)
-    (warning,) = find_warnings(rows, replace(PLAN, cross_percent=50))
+    (warning,) = find_warnings(rows, replace(PLAN, cross_percent=50, rules=3))
     assert "--messages-per-block" in warning
-    (warning,) = find_warnings(rows, replace(PLAN, cross_percent=50, rules=4))
+    (warning,) = find_warnings(rows, replace(PLAN, cross_percent=50))
     assert "--backlog" in warning

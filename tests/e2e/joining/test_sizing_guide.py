@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from primitives.rules import NEWEST
 from shardnet.client.rpc import Client
 from tests.e2e.background import background
 from tests.e2e.harness import ROOT, make_options, try_call, wait_for
@@ -61,7 +62,7 @@ def test_guide_adds_a_validator_and_moves_a_contract_to_an_idle_shard(tmp_path: 
     shell = Shell(tmp_path)
     try:
         printed = shell.run(start)
-        assert "protocol  version 4" in printed
+        assert f"protocol  version {NEWEST}" in printed
         assert "forged crosslink" not in printed, "start mentions a forgery only if one is possible"
         with (
             background("the fifth node", shell.command(join), cwd=tmp_path, env=shell.environment),

@@ -165,7 +165,7 @@ def test_failed_cross_shard_call_is_refunded_to_the_exact_wei(cluster: NodeClust
     returned = source.call("eth_getTransactionByHash", steps[8]["hash"])
     assert (returned["kind"], returned["sourceShard"], returned["value"]) == ("0x0", "0x1", hex(refund.amount))
     credited = source.call("eth_getTransactionReceipt", steps[8]["hash"])
-    assert (credited["gasUsed"], credited["effectiveGasPrice"], int(credited["logsBloom"], 16)) == ("0x5208", "0x0", 0)
+    assert (credited["gasUsed"], credited["effectiveGasPrice"], int(credited["logsBloom"], 16)) == (hex(10_500), "0x0", 0)
     returned_words = f"{show_coins(refund.amount)} coins returned to {sender.address} on shard 0"
     assert error == {"error": f"the call failed on shard 1 (reverted without a reason): {returned_words}"}
     for client in (source, destination):

@@ -276,7 +276,7 @@ def test_up_command_refuses_the_folder_of_a_running_network(tmp_path: Path, caps
     write_network(tmp_path, Options(nodes=1))
     with lock_folder(Layout(tmp_path)):
         assert run("up", "--data-dir", tmp_path) == 2
-    assert "shardnet down" in capsys.readouterr().err
+    assert "shardnet stop" in capsys.readouterr().err
 
 
 def test_logs_command_prints_the_last_lines_of_each_node(tmp_path: Path, capsys: Captured) -> None:

@@ -70,7 +70,7 @@ def test_command_takes_the_shard_of_its_url_or_warns(name, url, parse):
     else:
         assert shard == default
         assert warning.startswith(f"warning: --rpc names shard 1, but {flag} keeps its default, ")
-    assert parse(name, *words, "--json") == (shard, "")
+    assert parse(name, *words, "--json") == (shard, warning)
     assert parse(name, flag, "0", *words) == (0, "")
 
 

@@ -135,12 +135,7 @@ def test_every_flag_without_an_effect_is_classified_once(command: click.Command)
 
 @pytest.mark.parametrize(
     "arguments",
-    [
-        *(f"{notation.rstrip('=?')}{' 5' if notation[-1] == '=' else ''}" for notation in anvil_flags.WARNED),
-        "--slots-in-an-epoch many",
-        "--fork-chain-id mainnet",
-        "--code-size-limit 1000000",
-    ],
+    [*(f"{notation.rstrip('=?')}{' 5' if notation[-1] == '=' else ''}" for notation in anvil_flags.WARNED), "--code-size-limit 1000000"],
 )
 def test_flag_that_is_not_honoured_gives_a_warning(arguments: str, capsys: pytest.CaptureFixture[str]) -> None:
     warning = anvil_flags.deferred_warnings(anvil.make_context("anvil", arguments.split())).getvalue()
@@ -148,6 +143,13 @@ def test_flag_that_is_not_honoured_gives_a_warning(arguments: str, capsys: pytes
     assert capsys.readouterr() == ("", "")
     dev_command.make_context("dev", arguments.split())
     assert capsys.readouterr() == ("", warning)
+
+
+@pytest.mark.parametrize("arguments", ["--slots-in-an-epoch many", "--fork-chain-id mainnet", "--timeout 30s", "--timeout 0"])
+def test_invalid_number_is_rejected(arguments: str) -> None:
+    for command in (anvil, dev_command):
+        with pytest.raises(click.BadParameter, match="write a whole number of at least"):
+            command.make_context(command.name, arguments.split())
 
 
 def test_fork_chain_id_and_a_gas_price_without_a_tip_are_as_in_anvil() -> None:

@@ -105,7 +105,7 @@ def test_forced_failures_equal_real_ones(dev: Dev) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("options", [("--rules", "4"), ("--hardfork", "amsterdam")], ids=" ".join)
+@pytest.mark.parametrize("options", [("--rules", "3"), ("--hardfork", "amsterdam")], ids=" ".join)
 def test_forced_failures_equal_real_ones_under_other_rules(options: tuple[str, ...]) -> None:
     with running(*options) as dev:
         compare_drawn_failures(dev, 1)

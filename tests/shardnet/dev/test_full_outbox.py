@@ -1,11 +1,13 @@
 """On `dev`, a full Outbox fails no transaction, estimate or callback."""
 
+from collections.abc import Iterator
+
 import pytest
 
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused
 from tests.shard.executor.proposer import CODES, PASSES, TRANSFER, repeated
-from tests.shardnet.dev.support import RECEIVER, SENDER, Dev
+from tests.shardnet.dev.support import RECEIVER, SENDER, Dev, running
 
 GAS = 12_000_000
 
@@ -18,6 +20,13 @@ def block_of(dev: Dev, sent: str) -> int:
     receipt = dev("eth_getTransactionReceipt", sent)
     assert receipt["status"] == "0x1"
     return int(receipt["blockNumber"], 16)
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[Dev]:
+    """A `dev` whose Outbox a few transactions can fill."""
+    with running("--messages-per-block", "500") as dev:
+        yield dev
 
 
 @pytest.fixture(autouse=True)

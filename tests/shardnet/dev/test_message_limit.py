@@ -9,6 +9,7 @@ from node.core.records import GENESIS_KEY, genesis_marker
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import StartupRefused
 from primitives.forks import GENESIS_VERSION
+from primitives.rules import NEWEST
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.outbox import OUTBOX_FULL
 from shardnet.client.abis import Abis
@@ -22,7 +23,7 @@ from tests.node.rpc.test_pruned import RECEIVER, SENDER, Node
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.test_sequencer import running
 
-DEFAULT_GENESIS = make_genesis(Settings(), TEST_ACCOUNTS[:1])
+GENESIS_3 = make_genesis(Settings(rules=3), TEST_ACCOUNTS[:1])
 
 
 async def test_chosen_rules_and_limit_apply_also_after_a_reset(caplog):
@@ -31,7 +32,7 @@ async def test_chosen_rules_and_limit_apply_also_after_a_reset(caplog):
         "value": "0x1",
         "data": "0x" + OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(RECEIVER[2:])).hex(),
     }
-    async with running(make_genesis(Settings(rules=4, messages_per_block=1), TEST_ACCOUNTS[:1])) as node:
+    async with running(make_genesis(Settings(messages_per_block=1), TEST_ACCOUNTS[:1])) as node:
         await node("anvil_reset")
         await node("anvil_impersonateAccount", SENDER)
         await node.send_across()
@@ -46,9 +47,14 @@ async def test_chosen_rules_and_limit_apply_also_after_a_reset(caplog):
     assert f"outbox_full {warning}" in caplog.messages
 
 
+def test_new_network_gets_the_newest_rules():
+    assert make_genesis(Settings(), TEST_ACCOUNTS[:1]).parameters.rules_version == NEWEST
+
+
 @pytest.mark.parametrize(
     ("version", "given", "said"),
     [
+        (GENESIS_VERSION, {}, None),
         (GENESIS_VERSION, {"rules": 3, "messages_per_block": 500}, None),
         (GENESIS_VERSION, {"rules": 4}, r"--rules 3, not 4: leave --rules out \(then `shardnet upgrade --rules 4`"),
         (GENESIS_VERSION, {"messages_per_block": 4096}, r"500, not 4096: leave --messages-per-block out \(then `shardnet upgrade"),
@@ -58,9 +64,9 @@ async def test_chosen_rules_and_limit_apply_also_after_a_reset(caplog):
     ],
 )
 def test_state_file_resumes_with_its_first_or_its_present_options(tmp_path, version, given, said):
-    store = {GENESIS_KEY: genesis_marker(DEFAULT_GENESIS.root, version)}
+    store = {GENESIS_KEY: genesis_marker(GENESIS_3.root, version)}
     with closing(StateFile(tmp_path / "state")) as file:
-        file.save(SavedState(DEFAULT_GENESIS.to_json(), 1, [{}, {}, store], [[], []]))
+        file.save(SavedState(GENESIS_3.to_json(), 1, [{}, {}, store], [[], []]))
     with closing(StateFile(tmp_path / "state")) as file:
         if said is None:
             assert file.load(Settings(**given)) is not None
@@ -71,10 +77,15 @@ def test_state_file_resumes_with_its_first_or_its_present_options(tmp_path, vers
 
 @pytest.mark.parametrize(
     ("given", "version"),
-    [({"rules": 3}, GENESIS_VERSION), ({"rules": 4, "resumed_hardfork": "amsterdam"}, 42), ({"messages_per_block": 4096}, 41)],
+    [
+        ({}, GENESIS_VERSION),
+        ({"rules": 3}, GENESIS_VERSION),
+        ({"rules": 4, "resumed_hardfork": "amsterdam"}, 42),
+        ({"messages_per_block": 4096}, 41),
+    ],
 )
 async def test_reset_of_a_resumed_state_returns_to_the_version_that_the_options_name(given, version):
-    network = DevNetwork(DEFAULT_GENESIS, Settings(**given))
+    network = DevNetwork(GENESIS_3, Settings(**given))
     async with trio.open_nursery() as nursery:
         await network.start(nursery)
         await Node(network)("anvil_reset")
@@ -82,7 +93,7 @@ async def test_reset_of_a_resumed_state_returns_to_the_version_that_the_options_
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.parametrize("option", ["--rules=2", "--rules=5", "--messages-per-block=0"])
+@pytest.mark.parametrize("option", ["--rules=2", f"--rules={NEWEST + 1}", "--messages-per-block=0"])
 def test_bad_value_gets_one_sentence(capsys, option):
     assert run("dev", "--port=0", option) == 2
     (line,) = capsys.readouterr().err.splitlines()

@@ -27,7 +27,7 @@ def page(clean_page: Page) -> Iterator[Page]:
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
-    with running(tmp_path_factory.mktemp("public") / "network", make_options(nodes=2, rules=4)) as cluster:
+    with running(tmp_path_factory.mktemp("public") / "network", make_options(nodes=2)) as cluster:
         yield cluster
 
 

@@ -11,6 +11,7 @@ from node.hosting.names import STORE
 from primitives.errors import StartupRefused
 from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.genesis import parse_genesis
+from primitives.rules import NEWEST
 from shard.database import LevelDatabase
 from shardnet.cluster.fork_options import FORK_OPTIONS, describe_forks, require_same_forks
 from shardnet.cluster.given import fresh_options, merge_options
@@ -27,14 +28,14 @@ def created(folder, options):
 @pytest.mark.parametrize(
     ("options", "version", "forks", "has_cap"),
     [
-        ("", 3, "osaka osaka osaka", False),
-        ("--hardfork osaka --transaction-gas-cap", 3, "osaka osaka osaka", True),
-        ("--hardfork prague", 3, "prague prague prague", False),
-        ("--osaka-after 60", 3, "prague prague osaka", False),
-        ("--hardfork amsterdam --transaction-gas-cap", 3, "amsterdam amsterdam amsterdam", True),
-        ("--amsterdam-after 0", 3, "amsterdam amsterdam amsterdam", False),
-        ("--hardfork osaka --amsterdam-after 60", 3, "osaka osaka amsterdam", False),
-        ("--osaka-after 59 --amsterdam-after 60", 3, "prague osaka amsterdam", False),
+        ("", NEWEST, "osaka osaka osaka", False),
+        ("--hardfork osaka --transaction-gas-cap", NEWEST, "osaka osaka osaka", True),
+        ("--hardfork prague", NEWEST, "prague prague prague", False),
+        ("--osaka-after 60", NEWEST, "prague prague osaka", False),
+        ("--hardfork amsterdam --transaction-gas-cap", NEWEST, "amsterdam amsterdam amsterdam", True),
+        ("--amsterdam-after 0", NEWEST, "amsterdam amsterdam amsterdam", False),
+        ("--hardfork osaka --amsterdam-after 60", NEWEST, "osaka osaka amsterdam", False),
+        ("--osaka-after 59 --amsterdam-after 60", NEWEST, "prague osaka amsterdam", False),
         ("--rules 2", 2, "prague prague prague", False),
         ("--rules 2 --hardfork prague", 2, "prague prague prague", False),
     ],
@@ -97,7 +98,7 @@ def test_invalid_fork_options_give_a_one_line_error_and_write_nothing(tmp_path, 
 @pytest.mark.parametrize(
     ("options", "other", "said"),
     [
-        ("", "--rules 2", "--rules 3, not --rules 2"),
+        ("--rules 3", "--rules 2", "--rules 3, not --rules 2"),
         ("", "--hardfork prague", "--hardfork osaka, not --hardfork prague"),
         ("", "--transaction-gas-cap", "--no-transaction-gas-cap, not --transaction-gas-cap"),
         ("--osaka-after 60", "--hardfork osaka", "--osaka-after 60, not --hardfork osaka"),
@@ -146,7 +147,7 @@ def test_start_names_an_adopted_fork_instead_of_its_schedule(tmp_path):
     assert said == ["The shards run Osaka, and change to Amsterdam (provisional) in 90 s", "The shards run Amsterdam (provisional)"]
 
 
-def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_default(tmp_path):
+def test_network_without_stored_fork_options_keeps_its_rules(tmp_path):
     created(tmp_path, "--rules 2")
     layout = Layout(tmp_path)
     stored = json.loads(layout.network.read_text())
@@ -154,7 +155,7 @@ def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_default(tm
     given = {"rules": 2, "hardfork": "prague", "transaction_gas_cap": False}
     require_same_forks(layout.genesis, given)
     assert merge_options(read_options(layout), given) == read_options(layout)
-    assert fresh_options(layout, {}) == Options(nodes=1)
+    assert fresh_options(layout, {}) == Options(nodes=1, rules=2)
 
 
 def test_fresh_start_keeps_the_hardfork_setting_unless_another_is_given(tmp_path):

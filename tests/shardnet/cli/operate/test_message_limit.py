@@ -1,4 +1,4 @@
-"""The option --messages-per-block of `up` and `genesis`, and rules 4."""
+"""The option --messages-per-block of `up` and `genesis`."""
 
 from contextlib import closing
 
@@ -10,7 +10,7 @@ from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.genesis import parse_genesis
 from primitives.limits import limit_parameters
 from primitives.parameters import Parameters
-from primitives.rules import VERSIONS
+from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.message_limit import SendingLimit
 from shard.database import LevelDatabase
 from shard.inbound_budget import deliveries_max
@@ -29,8 +29,8 @@ def genesis_of(folder):
 @pytest.mark.parametrize(
     ("options", "limits"),
     [
-        ("", (500, 200_000, 10_000)),
-        ("--rules 4", (4096, 1_638_400, 40_960)),
+        ("--rules 3", (500, 200_000, 10_000)),
+        ("", (4096, 1_638_400, 40_960)),
         ("--rules 4 --messages-per-block 1 --hardfork amsterdam", (1, 200_000, 10_000)),
         ("--messages-per-block 2000", (2000, 800_000, 20_000)),
         ("--rules 2 --messages-per-block 4096", (4096, 1_638_400, 40_960)),
@@ -55,16 +55,16 @@ def test_bad_limit_is_refused_before_anything_is_written(start, tmp_path, capsys
 
 def test_limit_outlasts_fresh_and_a_lost_network_file(start, tmp_path, capsys):
     layout = Layout(tmp_path / "net")
-    assert [start("--nodes", 1, "--rules", 4, "--messages-per-block", 2000), start(), start("--fresh", "--yes")] == [0] * 3
+    assert [start("--nodes", 1, "--messages-per-block", 2000), start(), start("--fresh", "--yes")] == [0] * 3
     layout.network.unlink()
     assert start("--fresh", "--yes") == 0
     print_addresses(layout, require_options(layout))
-    assert "The network follows rules 4, and a block may send 2,000 messages" in capsys.readouterr().out
+    assert f"The network follows rules {NEWEST}, and a block may send 2,000 messages" in capsys.readouterr().out
 
 
 def test_resuming_takes_the_first_limit_or_the_one_that_an_upgrade_has_set(start, tmp_path, capsys):
     folder = tmp_path / "net"
-    assert [start("--nodes", 1), start("--messages-per-block", 500)] == [0, 0]
+    assert [start("--nodes", 1, "--rules", 3), start("--messages-per-block", 500)] == [0, 0]
     before = files(folder)
     assert (start("--messages-per-block", 4096), files(folder)) == (2, before)
     assert "500, not --messages-per-block 4096: leave that option out to resume it (then `shardnet upgrade" in capsys.readouterr().err

@@ -51,5 +51,5 @@ def test_older_or_copied_folder_resumes_with_any_delay_of_its_genesis(tmp_path, 
         del stored["network_delay_ms"]
         layout.network.write_text(json.dumps(stored))
     resumed = merge_options(require_options(layout), {})
-    resumed.check()
-    assert resumed == options
+    resumed.check_resumable()
+    assert resumed == options.resolved()

@@ -8,6 +8,7 @@ import pytest
 from primitives.forks import UPGRADES
 from primitives.limits import BlockLimits
 from primitives.parameters import Parameters
+from primitives.rules import NEWEST
 from primitives.upgrades import unknown_version_message, upgrade_error
 from shardnet.client.rpc import CallRefused
 from shardnet.cluster.layout import Layout
@@ -256,7 +257,7 @@ def test_dev_reports_and_applies_the_gas_and_limits_of_rules_4_until_a_revert(ca
         gas = int(sent["gasUsed"], 16), int(dev("eth_getBlockByNumber", "latest", False, shard=1)["gasUsed"], 16)
         return parameters["activeVersion"]["rules"], [int(each, 16) for each in parameters["activeLimits"].values()], gas
 
-    with running() as dev:
+    with running("--rules", "3") as dev:
         dev.send_across()  # The first message also creates the channel's words.
         snapshot = dev("evm_snapshot")
         assert (before := state()) == ("0x3", [500, 200_000, 10_000], (49_869, 21_000))
@@ -330,7 +331,7 @@ def test_dev_adopts_a_hard_fork_at_once_until_a_revert(automine, capsys):
         assert all(dev("eth_call", SLOTNUM, "latest", shard=shard) for shard in (0, 1))
         assert pending is None or dev.balance(RECEIVER) == 0
         assert run("status", "--rpc", dev.url) == 0
-        assert "runs rules 3, amsterdam (provisional)" in capsys.readouterr().out
+        assert f"runs rules {NEWEST}, amsterdam (provisional)" in capsys.readouterr().out
         assert dev("evm_revert", snapshot)
         dev("evm_mine")
         assert dev("beacon_getParameters")["activeVersion"]["hardfork"] == "osaka"

@@ -32,7 +32,7 @@ def test_written_network_reads_back_with_the_same_genesis_and_options(tmp_path: 
     layout = Layout(tmp_path / "net")
     genesis = load_genesis(layout.genesis)
     assert genesis.root == written.root
-    assert read_options(layout) == options
+    assert read_options(layout) == options.resolved()
     parameters = genesis.parameters
     assert (parameters.shard_count, parameters.chain_id_base, parameters.gas_limit) == (2, 77, 8_000_000)
     assert (parameters.block_time_ms, parameters.build_budget_ms) == (400, 100)
@@ -152,7 +152,7 @@ def test_damaged_network_json_is_rejected_and_can_be_deleted_and_recreated(tmp_p
     with pytest.raises(StartupRefused, match="move it aside to rebuild it from the other files"):
         read_options(Layout(tmp_path))
     (tmp_path / "network.json").unlink()
-    assert read_options(Layout(tmp_path)) == Options(nodes=1)
+    assert read_options(Layout(tmp_path)) == Options(nodes=1).resolved()
 
 
 def test_fresh_start_keeps_the_stored_options_unless_overridden(tmp_path: Path) -> None:

@@ -66,7 +66,8 @@ def test_options_of_a_copied_host_folder_can_be_read_but_not_changed(hosts: list
 def test_network_options_are_recovered_from_the_node_folders_if_network_json_is_missing(options: Options, tmp_path: Path) -> None:
     write_network(tmp_path, options)
     Layout(tmp_path).network.unlink()
-    assert read_options(Layout(tmp_path)) == fresh_options(Layout(tmp_path), {}) == options
+    assert read_options(Layout(tmp_path)) == options.resolved()
+    assert fresh_options(Layout(tmp_path), {}) == options
 
 
 def test_incomplete_copied_folder_is_refused_even_for_a_fresh_start(hosts: list[Host]) -> None:
@@ -97,7 +98,7 @@ def test_node_urls_in_a_multi_host_network_use_the_host_of_each_node(hosts: list
 def test_single_host_network_runs_from_its_own_folder(tmp_path: Path) -> None:
     write_network(tmp_path, OPTIONS, ["here"] * 4)
     write_hosts(Layout(tmp_path), ["here"] * 4)
-    assert read_options(Layout(tmp_path)) == OPTIONS
+    assert read_options(Layout(tmp_path)) == OPTIONS.resolved()
     assert "start the network with" in how_to_start(Layout(tmp_path))
 
 

@@ -118,10 +118,9 @@ def test_repeated_url_without_a_shard_causes_a_warning_about_failover(texts, war
     assert ("fails over" in capsys.readouterr().err) == warns
 
 
-def test_flags_for_requests_are_parsed_and_an_invalid_number_is_ignored(capsys):
-    values = command.make_context("dev", ["--timeout", "30s", "--retries", "0", "--fork-header", "A:  b: c ", "--fork-header=D:e"]).params
-    assert (values["fork_timeout_ms"], values["fork_retries"], values["fork_headers"]) == (None, 0, (("A", "b: c"), ("D", "e")))
-    assert "--timeout is ignored" in capsys.readouterr().err
+def test_flags_for_requests_are_parsed():
+    values = command.make_context("dev", ["--timeout", "30", "--retries", "0", "--fork-header", "A:  b: c ", "--fork-header=D:e"]).params
+    assert (values["fork_timeout_ms"], values["fork_retries"], values["fork_headers"]) == (30, 0, (("A", "b: c"), ("D", "e")))
 
 
 @pytest.mark.long

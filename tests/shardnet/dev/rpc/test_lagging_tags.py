@@ -81,7 +81,7 @@ def test_own_commands_do_not_wait_for_the_lag(lagging: Dev, capsys: pytest.Captu
 
 def test_upgrade_and_payment_channel_do_not_wait_for_the_lag() -> None:
     with running("--slots-in-an-epoch", "1000") as dev:
-        assert run("upgrade", "--rules", "4", "--rpc", dev.url, "--yes") == 0
+        assert run("upgrade", "--hardfork", "amsterdam", "--rpc", dev.url, "--yes") == 0
         home = Home(dev.client, 0)
         list(home.deploy(TEST_ACCOUNTS[0].key))
         assert home.state(bytes(32), "finalized") == home.state(bytes(32), "latest")

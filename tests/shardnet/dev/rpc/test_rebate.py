@@ -6,7 +6,6 @@ import pytest
 
 from node.core.effects import AcceptVersion
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from primitives.limits import limit_parameters
 from primitives.upgrades import version_of
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.placement import record
@@ -33,10 +32,7 @@ CALL_TRACER = {"tracer": "callTracer"}
 
 @asynccontextmanager
 async def running_rules_4(fork="osaka", *, is_upgraded=False):
-    genesis = make_genesis(Settings(hardfork=None if is_upgraded else fork), TEST_ACCOUNTS[:1])
-    if not is_upgraded:
-        parameters = genesis.parameters.model_copy(update={"rules_version": 4, **limit_parameters(4)})
-        genesis = genesis.model_copy(update={"parameters": parameters})
+    genesis = make_genesis(Settings(rules=3) if is_upgraded else Settings(rules=4, hardfork=fork), TEST_ACCOUNTS[:1])
     async with running(genesis) as node:
         if is_upgraded:
             await upgrade(node, fork)
@@ -84,7 +80,7 @@ async def test_estimate_suffices_and_predicted_gas_is_the_mined_gas(fork, is_upg
 
 async def test_each_block_is_shown_by_its_own_rules(monkeypatch):
     monkeypatch.setattr(record, "STEPS_MAX", 1)
-    async with running() as node:
+    async with running(make_genesis(Settings(rules=3), TEST_ACCOUNTS[:1])) as node:
         await send(node, TRANSFER)
         before = await send(node, TRANSFER)
         await upgrade(node)
