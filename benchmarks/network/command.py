@@ -96,6 +96,8 @@ def network(
     sides = {OURS: Side(other_command(None), rules)}
     if against is not None or against_rules is not None or against_storage is not None:
         flags = () if against_storage is None else ("--storage", against_storage)
+        if against is not None:
+            flags += ("--rules", str(against_rules or rules))  # That installation may have another default.
         sides[OTHER] = Side(other_command(against), against_rules or rules, flags)
     loads = make_loads(names or DEFAULT_NAMES, scale, gap or GAP_SECONDS)
     results = {load.name: list[Pair]() for load in loads}
@@ -131,11 +133,10 @@ def _run_pairs(loads: Sequence[Load], sides: Mapping[str, Side], pairs: int, res
 def _run_side(side: Side, loads: Sequence[Load], signed: Mapping[str, list[SignedStream]], record: Callable[[Load, Run], None]) -> None:
     """Record one run for each load, on a fresh network. After an error, the remaining loads get a new one, without a backlog."""
     remaining = list(loads)
-    flags = (*side.flags, f"--rules={side.rules}")  # Another installation may have another default.
     while remaining:
         is_ready = False
         try:
-            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command, flags) as cluster:
+            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command, side.flags) as cluster:
                 prepare(cluster, [stream for load in remaining for stream in signed[load.name]])
                 is_ready = True
                 run = Run()

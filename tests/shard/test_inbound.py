@@ -298,8 +298,8 @@ def test_proposer_may_add_calls_beyond_the_inbound_call_budget_within_the_inboun
         check([*required, *more], released)
 
 
-def test_receipts_beyond_the_required_minimum_still_respect_the_block_limits():
-    parameters = NEWEST_RULES.model_copy(update={"inbound_call_gas_max": 100_000, "receipt_gas_max": 100_000})
+def test_optional_receipts_of_rules_3_count_their_reserved_gas_against_the_block_limits():
+    parameters = NEWEST_RULES.model_copy(update={"rules_version": 3, "inbound_call_gas_max": 100_000, "receipt_gas_max": 100_000})
     channels = Channels({1: [100_000] * 4})
     required, _ = choose_inbound(1, channels.taken, channels.recorded, channels.available, parameters)
     more = list(choose_more(1, channels.taken, channels.recorded, channels.available, required, parameters, GENESIS_VERSION))

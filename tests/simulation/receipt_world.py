@@ -52,9 +52,10 @@ PARAMETERS = Parameters(
 COINBASE = b"\xc0" * 20
 NETWORKS = {
     "default": ({}, GENESIS_VERSION),
+    "rules 3": ({"rules_version": 3}, GENESIS_VERSION),
     # The small inbound share makes the gas that calls use decide what a block delivers.
     "rules 4": ({"rules_version": 4, "inbound_gas_share_percent": 4}, GENESIS_VERSION),
-    "upgrade to rules 4": ({"inbound_gas_share_percent": 4}, version_of(4, "osaka")),
+    "upgrade to rules 4": ({"rules_version": 3, "inbound_gas_share_percent": 4}, version_of(4, "osaka")),
 }
 """The changed parameters of each kind of network, and the version of its beacon blocks from `UPGRADE_HEIGHT` on."""
 UPGRADE_HEIGHT = 6

@@ -12,6 +12,7 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt,
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.results import BuildContext
 from shardnet.simulator.executors.ledger import CALL_GAS, OUTBOX_GAS, Ledger, genesis_state
+from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.world import World, newest_parameters
 from tests.shard.engine.support import GWEI, RICH, Shard
 
@@ -58,7 +59,8 @@ def test_gas_of_a_crossing_follows_the_version_of_the_block(version: int, destin
 
 @pytest.mark.parametrize(("version", "count"), [(GENESIS_VERSION, 1), (41, 281)])
 def test_stand_in_delivers_optional_calls_while_their_used_gas_leaves_room(version: int, count: int) -> None:
-    world = World(1, 1, 2, executors="stand-in", parameters=newest_parameters(2, 8, Committees.EVERYONE))
+    parameters = RulesChoice(3).apply_to(newest_parameters(2, 8, Committees.EVERYONE))
+    world = World(1, 1, 2, executors="stand-in", parameters=parameters)
     fee = 10**6 * GWEI
     calls = tuple(CrossShardReceipt(1, 0, nonce, ReceiptKind.CALL_REFUND_THERE, SENDER, TO, 0, 10**6, fee, TO, b"") for nonce in range(300))
     inbound = (EMPTY_CHANNEL, ChannelTotals(len(calls), len(calls) * fee, b"\1" * 32), EMPTY_CHANNEL)

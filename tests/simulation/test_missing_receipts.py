@@ -16,6 +16,13 @@ from tests.simulation.cluster import Cluster
 RECEIVER = b"r" * 20
 BACKLOG = 100
 """A block delivers 11 of these."""
+LIMITS = {
+    "inbound_bytes_max": 4480,
+    "gas_limit": 12_000_000,
+    "inbound_gas_share_percent": 1,
+    "inbound_call_gas_max": 100_000,
+    "receipt_gas_max": 100_000,
+}
 
 
 class Network(Cluster):
@@ -29,7 +36,7 @@ class Network(Cluster):
             return not (page.source == 0 and self.lacking & set(inbound._context.local)) and offer(inbound, peer, page)
 
         monkeypatch.setattr(Inbound, "offer", filtered)
-        parameters = newest_parameters(2, epoch_length, committees).model_copy(update={"inbound_bytes_max": 4480})
+        parameters = newest_parameters(2, epoch_length, committees).model_copy(update=LIMITS)
         super().__init__(nodes, parameters=parameters, seed=seed)
         self.run_until_finalized(1)
         call = OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER)

@@ -194,7 +194,7 @@ def test_drawn_networks_start_from_all_rules_and_reach_every_version():
     assert {plan.rules_version for plan in plans} == {1, 2, 3}
     reached = {version for plan in plans for version in plan.versions}
     assert reached == set(UPGRADES)
-    assert {len(plan.versions) for plan in plans} == {0, 1, 2}
+    assert {len(plan.versions) for plan in plans} == {1, 2}
     assert {network.executors for network in networks if network.upgrades} >= {"stand-in", "both"}
 
 

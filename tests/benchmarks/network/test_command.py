@@ -12,6 +12,7 @@ from benchmarks.cluster import COMMAND
 from benchmarks.network import command
 from benchmarks.network.report import Run
 from primitives.errors import UserError
+from primitives.rules import NEWEST
 
 OTHER = (sys.executable,)
 
@@ -45,7 +46,8 @@ def test_only_the_other_side_gets_the_storage_format(started):
 
 def test_sides_take_turns_and_use_one_network_for_all_loads(started, capsys):
     code, loads = run(capsys)
-    assert (code, started) == (0, [OTHER, COMMAND, COMMAND, OTHER])
+    other = (*OTHER, "--rules", str(NEWEST))
+    assert (code, started) == (0, [other, COMMAND, COMMAND, other])
     assert loads["lone"]["summary"]["cpu_cores"]["ratio"] == {"median": 1.375, "min": 0.75, "max": 2, "count": 2}
 
 

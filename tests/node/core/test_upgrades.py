@@ -15,7 +15,9 @@ from primitives.blocks import ExtraData, ShardBlock
 from primitives.errors import BlockReason, Fault, OutdatedRelease, StartupRefused
 from primitives.forks import GENESIS_VERSION
 from primitives.headers import ShardHeader
+from primitives.rules import NEWEST
 from primitives.types import ValidatorIndex, View
+from primitives.upgrades import version_of
 from primitives.votes import base_certificate, vote_signing_root
 from shard.database import MemoryDatabase
 from shardnet.simulator.upgrades import accept
@@ -26,6 +28,7 @@ from tests.node.support import make_core
 
 NOW = fx.Now(100_000, 1_000_000)
 LIMIT_MS = 120_000
+AMSTERDAM = version_of(NEWEST, "amsterdam")
 
 
 def started(accepted=None):
@@ -107,42 +110,42 @@ def running_world():
     world = World(1, 4, 1, "none", executors="fast", parameters=newest_parameters(1, 100))
     assert world.run_until_finalized(2)
     for node in world.nodes[:3]:
-        accept(world, node, 32)
+        accept(world, node, AMSTERDAM)
     return world, world.nodes[3]
 
 
 def test_node_follows_an_upgrade_that_it_has_not_accepted_and_remembers_it():
     world, node = running_world()
     assert node.store.read(records.GENESIS_KEY) is None
-    assert world.run_until(lambda: node.core.beacon.upgrades.crosslinked == [32], LIMIT_MS)
+    assert world.run_until(lambda: node.core.beacon.upgrades.crosslinked == [AMSTERDAM], LIMIT_MS)
     assert world.run_until_finalized(node.core.beacon.tree.head.info.height + 2)
     node.crash()
     node.start()
     beacon = node.core.beacon
-    assert (beacon.upgrades.active, beacon.upgrades.crosslinked, node.core.shards[0].version) == (32, [32], 32)
-    assert node.store.read(records.GENESIS_KEY) == world.genesis.root + bytes([32])
+    assert (beacon.upgrades.active, beacon.upgrades.crosslinked, node.core.shards[0].version) == (AMSTERDAM, [AMSTERDAM], AMSTERDAM)
+    assert node.store.read(records.GENESIS_KEY) == world.genesis.root + bytes([AMSTERDAM])
     versions = [beacon.upgrades.version_at(height) for height in range(beacon.tree.head.info.height + 1)]
     assert versions == sorted(versions)
-    assert set(versions) == {GENESIS_VERSION, 32}
+    assert set(versions) == {GENESIS_VERSION, AMSTERDAM}
 
     # A block that is late may still reference the time before the upgrade.
     chain = node.core.shards[0]
     chain.tree.head.outcome = replace(chain.tree.head.outcome, reference_height=0)
-    old, new = (beacon.root_at(versions.index(32) + offset) for offset in (-1, 0))
-    cases = (old, GENESIS_VERSION), (old, 32), (new, GENESIS_VERSION), (new, 32)
+    old, new = (beacon.root_at(versions.index(AMSTERDAM) + offset) for offset in (-1, 0))
+    cases = (old, GENESIS_VERSION), (old, AMSTERDAM), (new, GENESIS_VERSION), (new, AMSTERDAM)
     assert [received(chain, shard_block(chain, *case))[1] for case in cases] == [[], ["bad_version"], ["bad_version"], []]
 
 
 def test_node_stops_all_chains_at_a_final_block_of_an_unknown_version():
     world, node = running_world()
-    node.settings.unknown_versions = frozenset({32})
+    node.settings.unknown_versions = frozenset({AMSTERDAM})
     node.crash()
     node.start()
     beacon = node.core.beacon
     world.run_until(lambda: beacon.halted, LIMIT_MS)
     height = beacon.tree.head.info.height + 1
     assert {chain.halted for chain in node.core.chains} == {beacon.upgrades.stop_reason}
-    assert beacon.halted == f"the network was upgraded to version 32 at beacon block {height}: install a newer shardnet"
+    assert beacon.halted == f"the network was upgraded to version {AMSTERDAM} at beacon block {height}: install a newer shardnet"
     assert node.store.read(records.GENESIS_KEY) is None, "the release that runs here can still open its folder"
 
 
@@ -154,10 +157,10 @@ def test_upgraded_store_without_a_marker_gets_one_or_is_refused():
     node.store.database.write_batch([(records.GENESIS_KEY, world.genesis.root)], sync=True)
     node.start()
     assert world.run_until_finalized(node.core.beacon.tree.head.info.height + 1)
-    assert records.marked_version(node.store.read(records.GENESIS_KEY)) == 32
+    assert records.marked_version(node.store.read(records.GENESIS_KEY)) == AMSTERDAM
     node.crash()
-    node.settings.unknown_versions = frozenset({32})
-    with pytest.raises(OutdatedRelease, match="upgraded to version 32 at or before beacon block"):
+    node.settings.unknown_versions = frozenset({AMSTERDAM})
+    with pytest.raises(OutdatedRelease, match=f"upgraded to version {AMSTERDAM} at or before beacon block"):
         node.start()
 
 
@@ -184,9 +187,9 @@ def joiner_at(version, *, is_signed=True, state=None):
 
 
 def test_node_learns_the_version_from_a_checkpoint():
-    node = joiner_at(32)
-    assert (node.core.beacon.upgrades.active, node.blamed) == (32, set())
-    assert records.marked_version(node.store.read(records.GENESIS_KEY)) == 32
+    node = joiner_at(AMSTERDAM)
+    assert (node.core.beacon.upgrades.active, node.blamed) == (AMSTERDAM, set())
+    assert records.marked_version(node.store.read(records.GENESIS_KEY)) == AMSTERDAM
 
 
 def test_node_stops_at_a_checkpoint_of_an_unknown_version_without_reading_its_state():

@@ -49,7 +49,8 @@ def test_code_gas_leaves_out_intrinsic_gas_and_the_call_data_floor():
 def test_transfer_to_another_shard_counts_as_code():
     message = outbox_transfer(GENESIS, 0, 0, 5)
     built = build([message], None)
-    assert 21_000 < built.result.gas_used - built.code_gas < 22_000
+    rebate = 20_400
+    assert 21_000 < built.result.gas_used + rebate - built.code_gas < 22_000
     assert build([message], built.code_gas - 1).result.transaction_hashes == ()
 
 

@@ -159,7 +159,7 @@ def test_genesis_lists_the_files_that_it_wrote(tmp_path: Path, capsys: Captured)
     written = json.loads(capsys.readouterr().out)
     assert [Path(path).exists() for path in written["configurations"]] == [True, True]
     options = read_options(Layout(tmp_path / "net"))
-    assert options == Options(nodes=2, shards=1, block_time_ms=500, storage="compact")
+    assert options == Options(nodes=2, shards=1, block_time_ms=500, storage="compact").resolved()
     assert run("genesis", "--out", tmp_path / "net") == 2
 
 
@@ -235,7 +235,7 @@ def test_up_command_rejects_options_that_differ_from_the_existing_genesis(tmp_pa
     assert run("up", "--data-dir", tmp_path, "--nodes", 2) == 2
     assert "--nodes 1, not 2" in capsys.readouterr().err
     assert run("up", "--data-dir", tmp_path, "--committees", "sampled") == 2
-    assert "--committees auto, not sampled" in capsys.readouterr().err
+    assert "--committees everyone, not sampled" in capsys.readouterr().err
 
 
 def test_up_command_asks_for_confirmation_before_deleting_a_network(tmp_path: Path, capsys: Captured) -> None:

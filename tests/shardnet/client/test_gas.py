@@ -6,6 +6,8 @@ import pytest
 
 from primitives.dev_accounts import GRANT_WEI, TEST_ACCOUNTS
 from primitives.prices import AMSTERDAM_PRICES, OSAKA_PRICES
+from primitives.rules import NEWEST
+from primitives.upgrades import version_of
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.apps.zk.contract import ZkContract
 from shardnet.client.abis import Abis, Contract
@@ -20,7 +22,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KEY = TEST_ACCOUNTS[2].key
 WRITER, WRITES_A_SLOT = "0x" + "cd" * 20, "0x60015f55"
-AMSTERDAM_VERSION = "0x20"
+AMSTERDAM_VERSION = hex(version_of(NEWEST, "amsterdam"))
 LARGE_CREATION = "614e205ff3"
 """Init code that returns 20,000 bytes."""
 ADVICE = "code costs 1,530 gas per byte under Amsterdam, and a block has only 30,000,000 gas, so start the chain with a higher --gas-limit"

@@ -10,6 +10,7 @@ from node.monitoring.health import public_health_fields
 from p2p.messages import ConsensusBatch
 from p2p.transfers import BULK_BYTES_MIN
 from primitives.blocks import TRANSACTION_BYTES_MAX
+from primitives.limits import MESSAGES_PER_BLOCK
 from shardnet.cli.operate.status import _print_health
 from shardnet.simulator.congestion.loads import DESTINATION, RECIPIENT, Load, payments_of
 from shardnet.simulator.congestion.senders import Senders
@@ -27,7 +28,7 @@ class Network:
     """Validators without faults, on the real executor. `rates` has each one's bandwidth."""
 
     def __init__(self, rates, shards=1):
-        plan = draw_links(1)
+        plan = replace(draw_links(1), messages_per_block=MESSAGES_PER_BLOCK)
         drawn = replace(plan.network, personas={}, is_sampled=False, has_staking=True, epoch_length=60, peer_fault=None)
         self.world = CongestedWorld(1, replace(plan, nodes=len(rates), shard_count=shards, network=drawn, distance_ms=0), "none")
         self.rates = rates

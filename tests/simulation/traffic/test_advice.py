@@ -16,11 +16,11 @@ GAS_LIMIT = 150_000_000
 @pytest.mark.parametrize(
     ("limit", "rules", "gas_limit", "count", "remedies"),
     [
-        (Limit.OUTBOX, RulesChoice(), GAS_LIMIT, "500", ["--messages-per-block", "--rules"]),
+        (Limit.OUTBOX, RulesChoice(3), GAS_LIMIT, "500", ["--messages-per-block", "--rules"]),
         (Limit.OUTBOX, RulesChoice(3, 900), GAS_LIMIT, "900", ["--messages-per-block"]),
         (Limit.OUTBOX, RulesChoice(4), GAS_LIMIT, "4,096", []),
-        (Limit.DELIVERIES, RulesChoice(), GAS_LIMIT, "1,365", ["--messages-per-block", "--rules"]),
-        (Limit.DELIVERIES, RulesChoice(), 4_200_000, "100", ["--gas-limit", "--rules"]),
+        (Limit.DELIVERIES, RulesChoice(3), GAS_LIMIT, "1,365", ["--messages-per-block", "--rules"]),
+        (Limit.DELIVERIES, RulesChoice(3), 4_200_000, "100", ["--gas-limit", "--rules"]),
         (Limit.DELIVERIES, RulesChoice(4), 4_200_000, "200", ["--gas-limit"]),
         (Limit.DELIVERIES, RulesChoice(4), GAS_LIMIT, "4,096", []),
     ],

@@ -15,8 +15,8 @@ SMALL = {"nodes": 1, "gas_limit": FIFTY_TRANSFERS, "fee_cap_wei": 2 * GWEI}
 EDGES = {
     "length": (lambda count: generated(count, **SMALL), 450, 451),
     "rate": (lambda rate: generated(700, rate=rate, **SMALL), 31, 40),
-    "crossings": (lambda count: generated(count, 2, **SMALL), 400, 520),
-    "rules 4": (lambda count: generated(count, 2, rules=RulesChoice(4), **SMALL), 550, 750),
+    "rules 3": (lambda count: generated(count, 2, rules=RulesChoice(3), **SMALL), 400, 520),
+    "crossings": (lambda count: generated(count, 2, **SMALL), 550, 750),
     "Outbox": (lambda messages: generated(400, 2, 100, rules=RulesChoice(3, messages), **SMALL), 8, 12),
     "busiest shard": (lambda step: between([(step * n, step * n) for n in range(600)], 2, **SMALL), 1, 2),
     "no fee cap": (lambda count: generated(count, nodes=1, gas_limit=FIFTY_TRANSFERS), 9500, 10_200),

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from primitives.parameters import Committees
+from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.traffic.audit import audit
 from shardnet.simulator.traffic.bottleneck import Limit
 from shardnet.simulator.traffic.generated import generate_traffic
@@ -51,7 +52,7 @@ def test_steps_of_each_transfer_are_in_order_and_cost_the_documented_gas(small_r
     assert all(each.sent_ms + 3 * plan.delay_ms < each.confirmed_ms < each.finalized_ms for each in result.outcomes)
     crossings = [each for each in result.outcomes if each.crosses]
     assert all(each.finalized_ms < each.credited_ms == each.arrived_ms for each in crossings)
-    assert sorted(each.gas + each.credit_gas for each in crossings)[50] == pytest.approx(71_000, abs=500)
+    assert sorted(each.gas + each.credit_gas for each in crossings)[50] == pytest.approx(40_000, abs=500)
 
 
 def test_times_are_those_of_the_node_that_received_the_transaction(small_run):
@@ -88,7 +89,7 @@ LIMITED = {
     Limit.RATE: lambda: generated(100, 2, rate=10),
     Limit.GAS: lambda: generated(600, rate=65, gas_limit=FIFTY_TRANSFERS),
     Limit.LATENCY: lambda: generated(20, 2),
-    Limit.OUTBOX: lambda: between([(2 * n, 1) for n in range(1600)], 2, nodes=2),
+    Limit.OUTBOX: lambda: between([(2 * n, 1) for n in range(1600)], 2, nodes=2, rules=RulesChoice(messages_per_block=500)),
     Limit.DELIVERIES: lambda: between([(n, 0) for n in range(400) if n % 8], 8, nodes=2, gas_limit=FIFTY_TRANSFERS),
     Limit.FEE_CAP: lambda: generated(400, gas_limit=FIFTY_TRANSFERS, fee_cap_wei=10**9),
     Limit.POOL: lambda: between([(1, 2)] * 6500, 1, nodes=2),

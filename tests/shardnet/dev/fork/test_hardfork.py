@@ -9,6 +9,8 @@ import pytest
 
 from benchmarks.paired.fork_proxy import running_proxy
 from primitives.errors import StartupRefused
+from primitives.rules import NEWEST
+from primitives.upgrades import version_of
 from shardnet.client.abis import Abis
 from shardnet.client.traces.mined import trace
 from shardnet.dev.files.state_file import SIGNATURE, StateFile
@@ -154,7 +156,7 @@ def test_state_file_names_the_upgrade_and_a_reset_ends_on_the_fork_of_the_flag(t
 
     with running("--state", str(path)) as dev:
         before = path.read_bytes()
-        dev("operator_acceptUpgrade", "", "0x20")
+        dev("operator_acceptUpgrade", "", hex(version_of(NEWEST, "amsterdam")))
     upgraded = path.read_bytes()
     path.write_bytes(before)
     assert "`shardnet upgrade --hardfork amsterdam` changes it and keeps the chains" in refusal("amsterdam")
