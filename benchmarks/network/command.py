@@ -95,7 +95,7 @@ def network(
         raise InvalidConfig("--gap", f"this option applies only to latency samples: name the load {LATENCY}, or leave out --gap")
     sides = {OURS: Side(other_command(None), rules)}
     if against is not None or against_rules is not None or against_storage is not None:
-        flags = () if against_storage is None else ("--storage", against_storage)
+        flags: tuple[str, ...] = () if against_storage is None else ("--storage", against_storage)
         if against is not None:
             flags += ("--rules", str(against_rules or rules))  # That installation may have another default.
         sides[OTHER] = Side(other_command(against), against_rules or rules, flags)

@@ -122,6 +122,7 @@ def test_shard_continues_from_a_notarized_block_whose_receipts_were_lost_in_a_re
 def test_shard_finalizes_again_after_unfinalized_blocks_have_used_up_the_held_receipts(monkeypatch, restarts):
     """A quorum needs all three validators. One has no room for the next receipts. The others hold them, and refuse a censoring block."""
     monkeypatch.setattr("node.core.receipts.inbound.HELD_BYTES_MAX", 0)
+    monkeypatch.setattr("node.core.receipts.inbound.delivered_bytes_max", lambda *arguments: LIMITS["inbound_bytes_max"])
     network = Network(monkeypatch, range(3), nodes=3, epoch_length=1000)
     world = network.world
     is_healed = False
