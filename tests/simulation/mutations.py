@@ -349,7 +349,7 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "recovery: only pruned blocks skipped": Mutation("any gap is skipped", recovery_faults.skips_only_pruned_blocks, Drawn(), seed=212),
     "sync: root node suffices": Mutation(
-        "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=25
+        "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=44
     ),
     "sync: receipts given up": Mutation("a sync fetches the undelivered receipts", sync_faults.receipts_given_up, Drawn(), seed=14),
     "recovery: early checkpoint": Mutation("skipped beacon blocks are fetched", recovery_faults.skipped_for_good, Drawn(), seed=19),
@@ -374,7 +374,7 @@ MUTATIONS: dict[str, Mutation] = {
         seed=54,
     ),
     "upgrade: pools not checked": Mutation(
-        "pools drop what a fork invalidates", replaced(PoolFork, "recheck", lambda self: None), Drawn(may_upgrade=True), seed=21
+        "pools drop what a fork invalidates", replaced(PoolFork, "recheck", lambda self: None), Drawn(may_upgrade=True), seed=23
     ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)

@@ -10,7 +10,7 @@ from tests.simulation.test_congested_seeds import FULL_SEED
 
 pytestmark = pytest.mark.release
 
-TWO_OF_FOUR_LACK_SEED = 32
+TWO_OF_FOUR_LACK_SEED = 75
 ALL_DISTANT_LACK_SEED = 19
 
 
