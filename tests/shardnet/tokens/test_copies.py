@@ -1,4 +1,4 @@
-"""`token send` and `token balance` warn if a token's address holds different tokens, and otherwise behave as for twins."""
+"""If a token's address holds different tokens, `token send` sends nothing, and `token balance` warns."""
 
 import json
 from typing import Any
@@ -48,11 +48,12 @@ def test_both_commands_name_the_difference(
     world: World, capsys: pytest.CaptureFixture[str], other: tuple[str, str, int], difference: str
 ) -> None:
     address = create_copies(world, GOLD, GOLD, other)
-    for command in (("send", address, *SEND), ("balance", address, "1")):
-        (warning,) = warnings_of(world, capsys, *command)
-        assert warning.lower().startswith(f"warning: {address.lower()} holds different tokens on shards 0 and 2 (")
-        assert f"({difference})" in warning
-    assert world.network.contract_at("Unguarded", address).on[2].read.balanceOf(world.network.accounts[1]) == 10**18
+    problem = f"{address} holds different tokens on shards 0 and 2 ({difference})".lower()
+    (warning,) = warnings_of(world, capsys, "balance", address, "1")
+    assert warning.lower().startswith(f"warning: {problem}")
+    assert run("token", "send", address, *SEND, "--rpc", world.network.url) == 1
+    assert capsys.readouterr().err.lower().startswith(f"error: {problem}")
+    assert world.network.contract_at("Unguarded", address).on[2].read.balanceOf(world.network.accounts[1]) == 0
 
 
 @pytest.mark.parametrize("name", ["Gold", ""], ids=["with a name", "without a name"])
