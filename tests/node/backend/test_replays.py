@@ -60,9 +60,8 @@ def test_waiting_commands_understand_the_report_of_a_node_that_catches_up():
 
 def test_status_shows_the_progress_and_the_missing_history(capsys):
     core, found = replay(100, [121_000])
-    _print_health("node 0", catching_up_fields(core, {"1": 70}, found) | {"storage": "compact"})
+    _print_health("node 0", catching_up_fields(core, {"1": 70}, found))
     assert capsys.readouterr().out.splitlines() == [
-        "node 0  has compact storage",
         "node 0  lacks the history of shard 1 below block 70",
         f"node 0  is replaying beacon: block 1000 of 121000, about 40 min left; {SKIP_ADVICE}",
     ]
