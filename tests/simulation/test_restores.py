@@ -15,7 +15,7 @@ from shardnet.simulator.checks import Checks
 from shardnet.simulator.restores.script import RestorePlan, Restoring, new_restore_id
 from shardnet.simulator.world import World, newest_parameters
 
-PLAN = RestorePlan(undone_blocks=8, return_blocks=2, is_older_release=False, has_stale_validator=False, has_given_id=False)
+PLAN = RestorePlan(undone_blocks=8, return_blocks=2, lacks_greetings=False, has_stale_validator=False, has_given_id=False)
 
 
 def started(nodes=2):
@@ -30,7 +30,7 @@ def run_for(world, duration_ms):
     world.run_until(lambda: world.now_ms >= end_ms, duration_ms)
 
 
-@pytest.mark.parametrize("changes", [{}, {"is_older_release": True, "return_blocks": None}, {"has_given_id": True, "return_blocks": 0}])
+@pytest.mark.parametrize("changes", [{}, {"lacks_greetings": True, "return_blocks": None}, {"has_given_id": True, "return_blocks": 0}])
 def test_stale_observer_is_refused_and_joins_with_an_empty_folder(changes):
     world = started()
     assert Restoring(world, replace(PLAN, **changes)).play() == ""

@@ -25,7 +25,7 @@ class Greetings:
         self._restores: dict[SimulatedNode, Restores] = {}
         self._links: dict[SimulatedNode, dict[SimulatedNode, bool]] = {}
         """Each running node's connected peers, and whether its core knows of them."""
-        self.older_releases: set[SimulatedNode] = set()
+        self.silent_nodes: set[SimulatedNode] = set()
         """Nodes that exchange no greetings, and listen to everybody."""
         self.refused: set[int] = set()
         """The nodes that some peer has refused as stale."""
@@ -35,7 +35,7 @@ class Greetings:
     def on_start(self, node: SimulatedNode) -> None:
         """Connect a node that has just started."""
         self._links[node] = {}
-        if node not in self.older_releases:
+        if node not in self.silent_nodes:
             self._restores[node] = Restores(node.core, self._world.now_ms)
             node.core.withhold_votes()
             node.clock.later(self._world.rng.randint(*KEY_CHECK_MS), node.receive, fx.KeysChecked(are_in_use=False))

@@ -29,15 +29,15 @@ class RestorePlan:
     undone_blocks: int
     return_blocks: int | None
     """Number of new beacon blocks after which the stale nodes start. None if they keep running, with the votes that they have seen."""
-    is_older_release: bool
-    """True if the observer's release has no greetings."""
+    lacks_greetings: bool
+    """True if the observer does not speak the greeting protocol."""
     has_stale_validator: bool
     """True if a validator misses the restore too, provided that the chains can do without one."""
     has_given_id: bool
     """True if all nodes but one are restored with `--id`, and so count as having lost votes."""
 
     def __str__(self) -> str:
-        return "a restore missed by " + ("an older release" if self.is_older_release else "this release")
+        return "a restore missed by " + ("a peer without greetings" if self.lacks_greetings else "a node")
 
 
 def draw_restore(rng: random.Random) -> RestorePlan:
@@ -45,7 +45,7 @@ def draw_restore(rng: random.Random) -> RestorePlan:
     return RestorePlan(
         undone_blocks=rng.choice(UNDONE_BLOCKS),
         return_blocks=rng.choice((None, 0, 1, 4)),
-        is_older_release=rng.random() < 0.5,
+        lacks_greetings=rng.random() < 0.5,
         has_stale_validator=rng.random() < 0.5,
         has_given_id=rng.random() < 0.3,
     )
@@ -137,8 +137,8 @@ class Restoring:
         observer = SimulatedNode(world, index, range(world.genesis.parameters.shard_count), is_validator=False)
         observer.settings.replay_blocks_max = world.nodes[0].settings.replay_blocks_max
         world.nodes.append(observer)
-        if self._plan.is_older_release:
-            self.greetings.older_releases.add(observer)
+        if self._plan.lacks_greetings:
+            self.greetings.silent_nodes.add(observer)
         return observer
 
     def _height(self) -> int:
