@@ -16,7 +16,7 @@ _BYTES = frozenset({
     "accountProof", "code", "data", "error", "extraData", "input", "memory", "output", "proof", "publicKey", "randaoReveal", "returnData",
     "returnValue", "signature", "debug_getRawBlock", "debug_getRawHeader", "debug_getRawReceipts", "debug_getRawTransaction", "eth_call",
     "eth_getCode", "eth_getRawTransactionByHash", "eth_getRawTransactionByBlockHashAndIndex", "eth_getRawTransactionByBlockNumberAndIndex",
-    "ots_getTransactionError", "header", "load", "raw", "successor",
+    "ots_getTransactionError", "forkId", "header", "load", "raw", "successor",
 })  # fmt: skip
 """Fields and methods that give bytes of any length; their digits alone do not tell them from a number."""
 _WORDS = frozenset({"event", "method", "outcome", "state", "status", "step", "type"})
