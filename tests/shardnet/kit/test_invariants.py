@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.clients import PACKAGES
 from tests.e2e.harness import ROOT
+from tests.shardnet.adapters.applications import PROJECT
 from tests.shardnet.adapters.forge_projects import link_project
 from tests.shardnet.kit.test_guide import section
 from tests.shardnet.kit.test_project import run
@@ -87,7 +89,8 @@ def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Pat
 
 
 @pytest.mark.parametrize("via_ir", ["false", "true"])
-def test_the_search_for_cheatcodes_reads_optimized_code(tmp_path: Path, via_ir: str) -> None:
-    link_project(tmp_path, f"optimizer = true\nvia_ir = {via_ir}\n")
+@pytest.mark.parametrize("solc", [PACKAGES / "solc", PROJECT / "node_modules/solc-0.8.22"], ids=["newest", "oldest"])
+def test_the_search_for_cheatcodes_reads_optimized_code(tmp_path: Path, via_ir: str, solc: Path) -> None:
+    link_project(tmp_path, f"optimizer = true\nvia_ir = {via_ir}\n", solc)
     shutil.copy(HERE / "invariants/Paths.t.sol", tmp_path / "test")
     assert "[PASS] test_findsOnlyReachableChanges" in run(tmp_path, "forge", "test")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.24;
+pragma solidity ^0.8.22;
 
 import {cheats} from "shardnet-kit/contracts/testing/Cheats.sol";
 import {Cheating, CodePaths} from "shardnet-kit/contracts/testing/relay/CodePaths.sol";

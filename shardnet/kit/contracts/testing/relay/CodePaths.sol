@@ -61,17 +61,21 @@ library CodePaths {
     /// The selector of a call without one is zero.
     function entryOf(bytes memory code, uint32 selector) internal pure returns (uint256 fallbackEntry) {
         if (selector != 0 && selector <= 0xffff) return 0;
+        uint256 pushed;
         for (uint256 offset; offset < code.length;) {
             (uint8 opcode, uint256 value, uint256 next) = instructionAt(code, offset);
             (uint8 following,,) = instructionAt(code, next);
-            if (opcode == CALLDATASIZE && following == LT && fallbackEntry == 0) {
+            // The dispatcher tests `calldatasize < 4`, which the optimizer may turn into `calldatasize > 3`.
+            if (opcode == CALLDATASIZE && (following == LT || (following == GT && pushed == 3)) && fallbackEntry == 0) {
+                bool isTrueIfShort = following == LT;
                 (following,,) = instructionAt(code, next + 1);
-                fallbackEntry = following == ISZERO ? branch(code, next + 2, false) : branch(code, next + 1, true);
+                fallbackEntry = following == ISZERO ? branch(code, next + 2, !isTrueIfShort) : branch(code, next + 1, isTrueIfShort);
                 if (selector == 0) break;
             } else if (value == selector && selector != 0 && following != GT) {
                 if (following == DUP2) (following,,) = instructionAt(code, ++next);
                 return following == EQ || following == SUB ? branch(code, next + 1, following == EQ) : 0;
             }
+            pushed = value;
             offset = next;
         }
     }
