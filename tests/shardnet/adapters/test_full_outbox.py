@@ -10,7 +10,7 @@ pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 
 def test_send_through_each_adapter_waits_for_the_next_block():
-    with start_network(args=["--quiet"], adapters=list(STANDARDS)) as network:
+    with start_network(args=["--quiet", "--messages-per-block", "500"], adapters=list(STANDARDS)) as network:
         rpc = network.shards[0].rpc
         rpc("anvil_setCode", "0x" + PASSES.hex(), "0x" + CODES[PASSES].hex())
         hashes = [send(network.adapter(standard), 0, 1, PROXY_ADMIN, b"hello").hash for standard in STANDARDS]
