@@ -27,7 +27,7 @@ PLUGINS_SOLC = HERE / "hardhat2/node_modules/solc-0.8.29"
 SOLJSON = PACKAGES / "solc/soljson.js"
 OFFLINE_COMPILER = f"""
 require("hardhat/config").subtask("compile:solidity:solc:get-build", async () => (
-  {{ compilerPath: "{SOLJSON}", isSolcJs: true, version: "0.8.30", longVersion: "0.8.30+commit.73712a01" }}));"""
+  {{ compilerPath: "{SOLJSON}", isSolcJs: true, version: "0.8.39", longVersion: "0.8.39+commit.ce47f2c8" }}));"""
 SCRIPTS = {
     2: 'import hre from "hardhat";\nimport deploy from "./deploy_proxies.cjs";\nawait deploy(hre.ethers, hre.upgrades);',
     3: """import hre from "hardhat";
@@ -81,7 +81,7 @@ class Hardhat:
             (folder / "hardhat.config.cjs").write_text(config.replace("\n", f"\n{line}\n", 1) + OFFLINE_COMPILER)
         else:
             config = re.sub("import ignition .*", line, config).replace("[ignition,", "[upgrades,")
-            (folder / "hardhat.config.js").write_text(config.replace('version: "0.8.30"', f'version: "0.8.30", path: "{SOLJSON}"'))
+            (folder / "hardhat.config.js").write_text(config.replace('version: "0.8.39"', f'version: "0.8.39", path: "{SOLJSON}"'))
 
     def run(self, command: str) -> str:
         """Run a shell command, which must succeed. Return all its output."""

@@ -54,7 +54,7 @@ def project(cluster, tmp_path):
     project = Project(tmp_path)
     project.url = f"http://127.0.0.1:{cluster.options.rpc_port}"
     project.environment |= {"HOME": str(tmp_path / "home"), "PRIVATE_KEY": TEST_ACCOUNTS[1].key}
-    project.run(f"rm -r src/* test; mkdir -p contracts home/.svm/0.8.30; ln -s {SOLC} home/.svm/0.8.30/solc-0.8.30")
+    project.run(f"rm -r src/* test; mkdir -p contracts home/.svm/0.8.39; ln -s {SOLC} home/.svm/0.8.39/solc-0.8.39")
     (tmp_path / "node_modules/.bin/cast").symlink_to(next(PACKAGES.glob("@foundry-rs/cast-*/bin/cast")))
     return project
 
@@ -122,8 +122,8 @@ def test_forge_verifies_and_other_tools_read_the_result(cluster, project):
 def test_hardhat_and_ignition_verify_and_the_records_survive_a_kill(cluster, project):
     install, commands = blocks("Hardhat", "sh")
     verify_one, verify_all = commands.splitlines()
-    compiler = f'version: "0.8.30", path: "{PACKAGES}/solc/soljson.js"'
-    config = project.localized(*blocks("Hardhat", "js")).replace('version: "0.8.30"', compiler)
+    compiler = f'version: "0.8.39", path: "{PACKAGES}/solc/soljson.js"'
+    config = project.localized(*blocks("Hardhat", "js")).replace('version: "0.8.39"', compiler)
     (project.folder / "hardhat.config.js").write_text(config)
     (project.folder / "ignition/modules").mkdir(parents=True)
     (project.folder / "ignition/modules/App.js").write_text(MODULE)

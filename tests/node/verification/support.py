@@ -15,7 +15,7 @@ from tests.e2e.harness import ROOT, wait_for
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 SOLC = ROOT / "shardnet/kit/solc.cjs"
-VERSION = "0.8.30+commit.73712a01"
+VERSION = "0.8.39+commit.ce47f2c8"
 LAMP = "contract Lamp { uint256 level; function dim(uint256 amount) external { level = amount + 1; } } // <b>é & 100%</b>"
 
 

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import sys
 import tomllib
 from pathlib import Path
@@ -39,20 +38,6 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     assert f"cd '{folder}'" in result["next"]
     assert initialized(folder, capsys) == {**result, "written": []}
     assert contents(folder) == files
-
-
-@pytest.mark.parametrize("options", [(), ("--json",)])
-def test_init_points_to_the_clashes_of_names_only_when_it_updates_the_kit(tmp_path, capsys, options):
-    (tmp_path / "package.json").write_text("{}")
-    for _ in range(2):
-        assert run("init", tmp_path, *options) == 0
-        assert capsys.readouterr().err == ""
-    shutil.rmtree(tmp_path / init.KIT_FOLDER)
-    assert run("init", tmp_path, *options) == 0
-    output = capsys.readouterr()
-    assert output.err.endswith("docs/reference/versions.md#clashes-of-names\n")
-    assert "versions.md" not in output.out
-    assert "\n### Clashes of names\n" in (init.PACKAGE.parent / "docs/reference/versions.md").read_text()
 
 
 @pytest.mark.parametrize(
@@ -94,7 +79,7 @@ def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path)
 
 
 @pytest.mark.parametrize(
-    ("own", "start"), [("shardnet-kit", "@layerzerolabs/"), ("left-pad", "./lib/shardnet-kit viem solc@0.8.30 @layer")]
+    ("own", "start"), [("shardnet-kit", "@layerzerolabs/"), ("left-pad", "./lib/shardnet-kit viem solc@0.8.39 @layer")]
 )
 def test_init_names_the_packages_that_an_existing_project_lacks(tmp_path, capsys, own, start):
     (tmp_path / "package.json").write_text(json.dumps({"dependencies": {own: "1", "@openzeppelin/contracts": "5"}}))

@@ -25,8 +25,8 @@ COMPILER = json.dumps(str(PACKAGES / "solc" / "soljson.js"))
 HARDHATS = {
     "hardhat": f"""require("hardhat/config").subtask("compile:solidity:solc:get-build", async ({{ solcVersion: version }}) =>
         ({{ compilerPath: {COMPILER}, isSolcJs: true, version, longVersion: version }}));
-        module.exports = {{ solidity: "0.8.30" }};""",
-    "hardhat3": f'export default {{ solidity: {{ version: "0.8.30", path: {COMPILER} }} }};',
+        module.exports = {{ solidity: "0.8.39" }};""",
+    "hardhat3": f'export default {{ solidity: {{ version: "0.8.39", path: {COMPILER} }} }};',
 }
 
 
