@@ -12,6 +12,7 @@ from functools import partial
 
 from benchmarks.offline.inbound_worst import make_reference
 from benchmarks.offline.slow_programs import push
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure, percentile
 from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
@@ -67,7 +68,7 @@ class TransferShard:
 
     engine: str
     is_crossing: bool
-    parameters: Parameters = field(default_factory=lambda: Parameters(shard_count=2))
+    parameters: Parameters = field(default_factory=lambda: new_network_parameters(shard_count=2))
 
     def __post_init__(self) -> None:
         self._executor = make_executor(self.engine, self.parameters, USERS)
@@ -116,7 +117,7 @@ class Bench:
 
     def __init__(self, engine: str, contracts: dict[bytes, bytes]) -> None:
         self._nodes: dict[bytes, bytes] = {}
-        self.parameters = Parameters(shard_count=2, gas_limit=10**9, inbound_call_gas_max=10**9 // 4, receipt_gas_max=10**7)
+        self.parameters = new_network_parameters(shard_count=2, gas_limit=10**9, inbound_call_gas_max=10**9 // 4, receipt_gas_max=10**7)
         self._engine = make_engine(engine, self.parameters, 0, self._nodes)
         genesis = self._engine.genesis([GenesisAccount(address=a, nonce=1, code=code) for a, code in contracts.items()])
         self._nodes.update(genesis.writes)

@@ -11,6 +11,7 @@ import time
 from collections.abc import Sequence
 
 from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
@@ -177,8 +178,8 @@ def seconds_per_million(program: Program) -> float:
 
 
 def measure_inbound_worst() -> list[Figure]:
-    """Measure the slowest programs of each family, and blocks with as many inbound receipts as the parameters allow."""
-    rules = Parameters()
+    """Measure the slowest programs of each family, and blocks with as many required receipts as the parameters allow."""
+    rules = new_network_parameters()
     figures = []
     blocks = []
     for family, programs in FAMILIES.items():

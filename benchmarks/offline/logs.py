@@ -13,12 +13,12 @@ from pathlib import Path
 
 import trio
 
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure, percentile
 from node.rpc.render import render_logs, render_receipts
 from primitives.genesis import Genesis, GenesisValidator
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
-from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
 from shard.database import LevelDatabase
 from shard.engine.encoding import bloom_of
@@ -68,7 +68,7 @@ def _transaction(height: int, token: bytes) -> StoredTransaction:
 
 def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
     """Create a chain with one token transfer per block. `hits` evenly spaced transfers use `TOKEN`."""
-    parameters = Parameters()
+    parameters = new_network_parameters()
     validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
     genesis = Genesis(parameters=parameters, timestamp=1, seed=bytes(32), validators=(validator,))
     database = LevelDatabase(path)

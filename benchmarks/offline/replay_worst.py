@@ -11,10 +11,10 @@ import time
 import coincurve
 
 from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program, push
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
-from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
 from shard.engine.reference.code import opcode_marks
 from shard.engine.reference.rollup import RollupEngine
@@ -77,7 +77,7 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
 
 def measure_replay_worst() -> list[Figure]:
     """Measure the rollup replay time of the slowest programs of each family."""
-    gas = Parameters().replay_gas
+    gas = new_network_parameters().replay_gas
     figures = []
     for family, programs in {**FAMILIES, "creations": _creating}.items():
         measured = [(seconds, program.name) for program in programs() if (seconds := seconds_to_judge(program, gas)) is not None]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure
-from primitives.parameters import Parameters
 from shardnet.simulator.world import World
 
 NAME = "simulation"
@@ -33,7 +33,7 @@ def measure_simulation() -> list[Figure]:
 
 def views_per_second(signatures: str, executors: str, faults: str) -> float:
     """Return a simulation's consensus views per CPU second, shard plus beacon chain. The arguments are the `World` options of that name."""
-    parameters = Parameters(shard_count=1, idle_block_time_ms=Parameters(shard_count=1).block_time_ms)
+    parameters = new_network_parameters(shard_count=1, idle_block_time_ms=new_network_parameters().block_time_ms)
     world = World(1, VALIDATORS, 1, faults, signatures, executors, parameters=parameters)
 
     def views() -> int:

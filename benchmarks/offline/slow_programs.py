@@ -11,9 +11,9 @@ from eth_utils import keccak
 from py_ecc import optimized_bls12_381 as bls12_381
 from py_ecc import optimized_bn128 as bn128
 
+from benchmarks.parameters import new_network_parameters
 from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork, genesis_times
 from primitives.parameters import Parameters
-from primitives.rules import DRAFT, NEWEST
 from shard.engine.precompiles.self_check import P256_SIGNATURE
 
 TARGET = b"\xa0" * 20
@@ -48,10 +48,8 @@ class Program:
 
     @property
     def parameters(self) -> Parameters:
-        """The parameters of a network that follows the program's fork."""
-        if self.fork is PRAGUE:
-            return Parameters()
-        return Parameters(rules_version=NEWEST, rules_draft=DRAFT, **genesis_times(self.fork))
+        """The parameters of a new network that follows the program's fork."""
+        return new_network_parameters(**genesis_times(self.fork))
 
 
 def push(value: int) -> bytes:

@@ -6,6 +6,7 @@ import time
 
 from coincurve import PrivateKey
 
+from benchmarks.parameters import new_network_parameters
 from benchmarks.statistics import Figure
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.forks import GENESIS_VERSION
@@ -68,7 +69,7 @@ def _transaction(parameters: Parameters) -> Transaction:
 
 def seconds_of(code: bytes, config: TraceConfig) -> float:
     """Return the CPU seconds to trace a transaction that runs `code` until its gas is low, as the best of `RUNS`."""
-    parameters = Parameters()
+    parameters = new_network_parameters()
     nodes: dict[bytes, bytes] = {}
     engine = ReferenceEngine(parameters, 0, nodes, replay)
     contracts = {TARGET: code, HELPER: HELPER_CODE}

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import click
 
+from benchmarks.parameters import new_network_parameters
 from benchmarks.soak.run import Plan, run
 from benchmarks.statistics import show
 from primitives.errors import InvalidConfig
-from primitives.parameters import Parameters
 from primitives.settings.retention import KEEP_ALL, retention_of
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
@@ -51,9 +51,8 @@ def soak(
     A restart lasts until every node is ready and every chain has a new block. The folder of a failed run is kept.
     """
     if keep != KEEP_ALL:
-        retention_of(
-            keep, Parameters(block_time_ms=round(block_time * 1000), idle_block_time_ms=60_000, epoch_length=epoch_length), "--keep"
-        )
+        timing = new_network_parameters(block_time_ms=round(block_time * 1000), idle_block_time_ms=60_000, epoch_length=epoch_length)
+        retention_of(keep, timing, "--keep")
     if blocks < 3 * epoch_length:
         raise InvalidConfig("--blocks", f"the run is too short to include a committee change: use at least {3 * epoch_length} blocks")
     options = Options(nodes, -(-validators // nodes), shards, block_time_ms=round(block_time * 1000), epoch_length=epoch_length, keep=keep)

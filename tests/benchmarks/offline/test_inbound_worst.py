@@ -4,7 +4,9 @@ import pytest
 
 from benchmarks.offline.inbound_worst import with_callback
 from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program
-from primitives.parameters import Parameters
+from benchmarks.parameters import new_network_parameters
+from primitives.forks import GENESIS_VERSION
+from primitives.rules import NEWEST
 from shard.contracts import OUTBOX
 from shard.engine.interface import BlockContext
 from shard.views import CallOutcome, CallRequest
@@ -18,16 +20,16 @@ PRECOMPILED = [program for program in PROGRAMS if program.precompile and len(pro
 
 
 def run(program: Program, to: bytes, data: bytes, gas: int) -> CallOutcome:
-    shard = Shard({TARGET: program.code, **program.others}, rules_version=program.parameters.rules_version)
+    shard = Shard({TARGET: program.code, **program.others}, **program.parameters.model_dump(exclude_unset=True))
     context: BlockContext = shard.context()
     request = CallRequest(sender=address(0), to=to, gas=gas, gas_price=b"", value=b"", data=data)
     return shard.engine.call(shard.root, context, request)
 
 
 def test_generated_call_results_are_delivered_successfully_to_the_calling_shard() -> None:
-    rules = Parameters()
+    rules = new_network_parameters()
     asking, results = with_callback(3, rules)
-    shard = Shard(shard_count=rules.shard_count)
+    shard = Shard(**rules.model_dump(exclude_unset=True))
     block = shard.begin()
     assert [block.deliver(receipt).status for receipt in asking] == [1, 1, 1]
     shard.finish(block)
@@ -35,6 +37,12 @@ def test_generated_call_results_are_delivered_successfully_to_the_calling_shard(
     assert [(outcome.status, outcome.effective_gas_price) for outcome in map(block.deliver, results)] == [(1, GWEI)] * 3
     assert shard.finish(block).gas_used == 3 * 21_000
     assert shard.balance(OUTBOX) == 0
+
+
+def test_programs_run_under_the_newest_protocol_version_on_their_own_fork() -> None:
+    for program in PROGRAMS:
+        assert program.parameters.rules_version == NEWEST
+        assert program.parameters.chain_config(0).fork_at(0, GENESIS_VERSION) is program.fork
 
 
 def test_programs_have_unique_names_and_fit_the_code_size_limit() -> None:
