@@ -17,7 +17,7 @@ INTRO = """This page describes the results of the `shard_*` and `beacon_*` metho
 descriptions as JSON schemas. [JSON-RPC](json-rpc.md) explains the arguments and behaviour of the methods.
 
 A *quantity* is an integer in hex, such as `"0x1f"`, and *data* is bytes in hex, such as an address or a hash. Amounts of coins are in
-wei. A field marked *optional* can be missing, either in the cases that its description gives, or because the node runs the preceding release.
+wei. A field marked *optional* can be missing, either in the cases that its description gives, or on a node of the preceding release.
 Later releases may add fields. The [glossary](glossary.md) defines shardnet's own terms."""
 _QUANTITIES = {Quantity.PATTERN: "quantity", Signed.PATTERN: "signed quantity"}
 

@@ -63,7 +63,7 @@ def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOpt
         lines += _futile_steps(run, closures, report)
     asserts = []
     may_need_equal_times = bool(report.get("readsTime")) and not closures.advances_clock
-    for moves in report.get("asserts", ()):
+    for moves in report["asserts"]:
         asserts.append(_replay(run, moves))
         lines.append(_assert_caution(run, asserts[-1], len(moves), may_need_equal_times=may_need_equal_times))
     model_error = closures.errors.get(report.get("firstAssertion"))
