@@ -39,8 +39,8 @@ class Settings(msgspec.Struct, frozen=True):
     def flags(self) -> str:
         """The options of `bridge up` that open this bridge, without the URL's credentials."""
         name = ["--name", self.name] if self.name else []
-        protect = ["--protect-aliases"] if self.protects_aliases else []
-        words = ["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, *protect]
+        protect = "--protect-aliases" if self.protects_aliases else "--no-protect-aliases"
+        words = ["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, protect]
         return " ".join(map(shell_word, words))
 
     def has_same_options(self, other: Settings) -> bool:

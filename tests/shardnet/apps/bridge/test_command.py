@@ -156,5 +156,11 @@ def test_option_opens_a_protected_bridge_and_the_unprotected_one_stays_usable(br
     assert ("to resume it, give" in told, RISK in told) == (True, False)
     for side in (bridge.home, bridge.away):
         assert side.chain.read("kit/lockbox_v2", lockbox_of(bridge), "isAlias", FRIEND) is False
-    assert "--protect-aliases\n" in bridge.run(*UP)
-    assert lockbox_of(bridge) == bridge.home.lockbox
+    protected = lockbox_of(bridge)
+    assert ("warning" in bridge.run(*UP), lockbox_of(bridge)) == (False, protected)
+    assert " --protect-aliases\n" in bridge.run(*UP, "--no-protect-aliases")
+    assert (RISK in bridge.run(*UP), lockbox_of(bridge)) == (True, bridge.home.lockbox)
+
+
+def test_no_option_deploys_an_unprotected_bridge(bridge):
+    assert "no unprotected bridge is deployed" in bridge.run(*UP, "--name", "new", "--no-protect-aliases")

@@ -7,6 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from primitives.errors import InvalidConfig, StartupRefused
 from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.apps.zk import operator
@@ -22,6 +23,7 @@ from tests.shardnet.apps.zk.lab import VERIFYING_KEY
 SECRET = "0x" + "5e" * 32
 OWN_OPTIONS = {"zk": "--slots 1 --exit-after 600", "rollup": "--window 30 --window-blocks 5 --bond 1000.5"}
 RISK = "warning: a stranger can take the coins that this rollup pays to contracts on other shards"
+RESUME = "--no-protect-aliases"
 both_kinds = pytest.mark.parametrize("kind", OWN_OPTIONS)
 
 
@@ -48,7 +50,7 @@ class Folder:
 
     def unprotected(self, kind, options):
         """Create a rollup as releases up to 0.10.0 did without --protect-aliases."""
-        with patch.object(resuming, "choose_options", lambda client, folder, given, *_: given):
+        with patch.object(resuming, "choose_options", lambda client, folder, given, *_: given | {"protect_aliases": False}):
             return self.start(kind, options)
 
     def is_protected(self, kind, address):
@@ -185,12 +187,13 @@ def test_new_rollup_protects_aliases_with_and_without_the_option(folder, kind):
 def test_unprotected_rollup_is_resumed_with_a_warning(folder, kind):
     old = folder.unprotected(kind, OWN_OPTIONS[kind])
     assert not folder.is_protected(kind, old)
-    folder.forget(old)  # The first start was interrupted after the deployment.
     assert folder.start(kind, f"{OWN_OPTIONS[kind]} --json") == old
     assert folder.errors.startswith(RISK)
     folder.fund()
     assert folder.start(kind) == old
-    assert folder.errors.startswith(f"resuming rollup {old}, which holds 5 coins, with --from 0 --on 0 {OWN_OPTIONS[kind]}\n{RISK}")
+    assert folder.errors.startswith(
+        f"resuming rollup {old}, which holds 5 coins, with --from 0 --on 0 {OWN_OPTIONS[kind]} {RESUME}\n{RISK}"
+    )
 
 
 @both_kinds
@@ -199,15 +202,38 @@ def test_option_runs_a_protected_rollup_beside_the_unprotected_one(folder, kind)
     folder.fund()
     new = folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases")
     assert folder.is_protected(kind, new)
-    assert folder.errors.endswith(f"{old} of this data folder holds 5 coins: to resume it, give --from 0 --on 0 {OWN_OPTIONS[kind]}\n")
-    assert folder.start(kind, OWN_OPTIONS[kind]) == old
-    assert folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases") == new
+    assert folder.start(kind, OWN_OPTIONS[kind]) == new
+    remedy = f"to resume it, give --from 0 --on 0 {OWN_OPTIONS[kind]} {RESUME}"
+    assert folder.errors.endswith(f"{old} of this data folder holds 5 coins: {remedy}\n")
+    assert folder.start(kind, f"{OWN_OPTIONS[kind]} {RESUME}") == old
+
+
+@both_kinds
+def test_unprotected_rollup_of_a_stranger_is_never_run_unasked(folder, kind):
+    strange = folder.unprotected(kind, OWN_OPTIONS[kind])
+    folder.forget(strange)
+    new = folder.start(kind, OWN_OPTIONS[kind])
+    assert folder.is_protected(kind, new)
+    folder.forget(new)
+    folder.address = strange
+    folder.fund()
+    with pytest.raises(StartupRefused, match=f"{strange} has these options and holds 5 coins"):
+        folder.start(kind, OWN_OPTIONS[kind])
+    assert folder.start(kind, f"{OWN_OPTIONS[kind]} {RESUME}") == strange
+
+
+@both_kinds
+def test_no_option_deploys_an_unprotected_rollup(folder, kind):
+    with pytest.raises(InvalidConfig, match="no unprotected rollup is deployed"):
+        folder.start(kind, RESUME)
 
 
 @both_kinds
 def test_unprotected_rollup_that_the_folder_never_ran_does_not_displace_its_own(folder, kind):
     own = folder.start(kind, OWN_OPTIONS[kind])
-    folder.forget(folder.unprotected(kind, OWN_OPTIONS[kind]))
+    strange = folder.unprotected(kind, OWN_OPTIONS[kind])
+    folder.fund()
+    folder.forget(strange)
     assert (folder.start(kind, OWN_OPTIONS[kind]), folder.errors) == (own, "")
 
 
