@@ -16,8 +16,8 @@ from shardnet.client.abis.formats import name_of
 from shardnet.client.abis.namesakes import combined
 
 NAMES_SHOWN_MAX = 10
-_SOURCE_FOLDERS = (".", "src", "contracts")
-"""Where a project may have a contract that is not in its build folders. A library contract must not silently take its place."""
+_SOURCE_FOLDERS = ("src", "contracts")
+"""Where a project keeps its sources, besides its own folder. A library contract must not silently take its place."""
 _FILE_AND_NAME = re.compile(r"(.+?\.json):(.+)")
 
 
@@ -59,7 +59,8 @@ def _from_library(name: str, folder: Path) -> Contract:
     """Return the library contract `name`, which the project's build folders lack. Raise NotDeployable if the user may mean another."""
     problem = f"{folder.absolute()} has no contract {name} in its build folders, such as out/ or artifacts/"
     remedy = "compile the project, or give the path of the artifact"
-    if any(os.path.isfile(folder / place / f"{name}.{suffix}") for place in _SOURCE_FOLDERS for suffix in ("sol", "vy", "json")):
+    patterns = [f"{name}.*", *(f"{place}/**/{name}.*" for place in _SOURCE_FOLDERS)]
+    if any(path.suffix in (".sol", ".vy", ".json") for pattern in patterns for path in folder.glob(pattern)):
         raise NotDeployable(printable(f"{problem}: {remedy}"))
     if file := library.library_file(name):
         return read_file(library.FOLDER / f"{file}.json")[0]

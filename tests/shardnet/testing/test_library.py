@@ -22,9 +22,9 @@ def test_contract_of_the_project_wins(tmp_path):
     assert read_artifact("split", tmp_path).creation_code == read_artifact(own).creation_code != artefact("kit/split_v3").bytecode
 
 
-@pytest.mark.parametrize("file", ["pool.json", "src/pool.sol", "contracts/pool.vy"])
+@pytest.mark.parametrize("file", ["pool.json", "src/pool.sol", "contracts/pool.vy", "src/defi/pool.sol"])
 def test_library_does_not_replace_a_contract_that_the_project_has_not_built(file, tmp_path):
-    (tmp_path / file).parent.mkdir(exist_ok=True)
+    (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).touch()
     with pytest.raises(NotDeployable, match=r"has no contract pool .*: compile the project, or give the path of the artifact$"):
         read_artifact("pool", tmp_path)
