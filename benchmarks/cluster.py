@@ -105,7 +105,8 @@ class BenchmarkNetwork:
 
     def up(self, *flags: str) -> float:
         """Start the network with any further `flags`, and return the seconds it took to become ready."""
-        changed = {name: value for name, value in asdict(self.options).items() if value != getattr(Options(), name)}
+        options = replace(self.options, was_committees_auto=False)  # No flag sets this field of a stored network.
+        changed = {name: value for name, value in asdict(options).items() if value != getattr(Options(), name)}
         return self.run(
             "up",
             "--detach",
