@@ -92,7 +92,8 @@ def test_private_steps_refuse_the_public_network_and_replace_it(containers: Cont
     pay_member(containers, 1)
     assert containers.shell("git status --short") == ""
 
-    backup, restore, unpack = (each.replace(" run ", " run --no-deps ") for each in examples("backups", "Compose"))
+    backup, *restoring = examples("backups", "Compose")
+    restore, unpack = (each.replace(" run ", " run --no-deps ") for each in restoring)
     containers.shell(f"{backup}docker compose down --volumes\n{unpack.splitlines()[0]}\n{restore}")
     containers.await_ready()
     assert coins_of(containers, MEMBER) == 6
