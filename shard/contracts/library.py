@@ -44,7 +44,7 @@ def replacement_advice(name: str) -> str | None:
     if plain in _COMMANDS:
         return f"let `shardnet {_COMMANDS[plain]}` deploy that contract"
     if plain in FILES:
-        return f"write {plain} for the library's current contract, and check its arguments in docs/apps/contracts.md"
+        return f"write {plain} for the library's current contract, as earlier ones can lose funds (see docs/apps/contracts.md)"
     return None
 
 

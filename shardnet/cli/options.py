@@ -77,8 +77,9 @@ abi_paths = click.option(
     "abi_paths",
     multiple=True,
     type=click.Path(path_type=Path),
+    callback=lambda context, option, paths: tuple(map(_abi_path, paths)),
     metavar="PATH",
-    help="File or folder with the project's ABIs. May be repeated.  [default: the build folders, such as out/]",
+    help="File or folder with ABIs, or a library contract's name. May be repeated.  [default: the build folders, such as out/]",
 )
 compilers = click.option(
     "--compiler",
@@ -381,3 +382,11 @@ def print_json(value: object) -> None:
 def reporter(as_json: bool) -> Callable[[str], None]:
     """Return a callback that prints a service's progress messages, as text or as JSON events."""
     return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
+
+
+def _abi_path(path: Path) -> Path:
+    """Return the artifact of a library contract for its name, such as `split`, unless a file or folder has that name."""
+    from shard.contracts.library import FOLDER, library_file
+
+    file = library_file(str(path))
+    return path if file is None or path.exists() else FOLDER / f"{file}.json"

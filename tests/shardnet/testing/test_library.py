@@ -62,3 +62,12 @@ def test_each_method_deploys_a_library_contract_by_its_plain_name(network):
     everywhere = network.deploy_everywhere("split", arguments).on[1]
     for split in (everywhere, network.deploy("split", arguments, shard=0), network.create("split", arguments, shard=0)):
         assert split.read.payees(0) == payee
+
+
+@pytest.mark.network
+def test_abi_option_takes_a_plain_name(network, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    payee = network.accounts[1]
+    split = network.deploy("split", [[payee], [1], 0, 735_700], shard=0)
+    assert run("call", "--abi", "split", split.address, "payees", 0, "--rpc", network.url) == 0
+    assert payee in capsys.readouterr().out
