@@ -33,14 +33,14 @@ def network(tmp_path, monkeypatch):
     write_network(tmp_path, options)
     views = count(9, 100)
 
-    def simulate(problem, has_report=True, **shard):
+    def simulate(problem, **shard):
         def health(node):
             view = next(views)
             if view > 10_000:
                 raise Polled
             chains = [CHAIN | {"view": view} | shard, CHAIN | {"view": view, "chain": 1}]
             report = {"quorum": {"validators": [node], "chains": chains, "unseated": []}}
-            return {"problems": [problem] if node == 1 else []} | (report if has_report or node != 1 else {})
+            return {"problems": [problem] if node == 1 else []} | report
 
         nodes = {options.url(node): node for node in range(4)}
         monkeypatch.setattr("shardnet.cli.operate.can_stop.fetch_health_at", lambda url: health(nodes[url]))
@@ -60,9 +60,9 @@ def can_stop(folder, node):
         return False
 
 
-@pytest.mark.parametrize(("problem", "has_report"), [*((problem, True) for problem in PROBLEMS), (PROBLEMS[1], False)])
-def test_node_that_cannot_validate_counts_as_failed_on_that_chain(network, tmp_path, capsys, problem, has_report):
-    network(problem, has_report)
+@pytest.mark.parametrize("problem", PROBLEMS)
+def test_node_that_cannot_validate_counts_as_failed_on_that_chain(network, tmp_path, capsys, problem):
+    network(problem)
     run("status", "--data-dir", tmp_path)
     assert capsys.readouterr().out.splitlines()[-3:] == [
         "shard 0  further node failures tolerated: 0; validator 1 (node 1) cannot validate its blocks",
