@@ -150,7 +150,7 @@ groups:
           summary: The channel from shard {{ $labels.source }} to shard {{ $labels.destination }} is closed.
           description: >-
             Sending on it reverts until its backlog has halved. Run shardnet status, and send less if the destination is healthy.
-            A network has wider channels with a higher --messages-per-block, or after shardnet upgrade --rules 4.
+            A network has wider channels with a higher --messages-per-block, or after shardnet upgrade --rules 5.
 
       # Each node finds slow transactions at its own pace, so the highest count applies.
       - alert: ShardnetSlowTransactionFlood

@@ -110,7 +110,7 @@ class NodeConfig(BaseModel):
     compilers: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
     """Solidity compilers, or folders of them, with which clients can verify contracts. Without one, verification is off."""
     delivery_nonces: Literal["wide", "short"] = "wide"
-    """The nonces that JSON-RPC shows for deliveries. `short` ones fit the 32-bit columns of indexers. Give all nodes the same value."""
+    """The nonces of deliveries in blocks before protocol version 5. `short` ones fit indexers' 32 bits. Give all nodes the same value."""
     persona: str | None = None
     """Name of a faulty behaviour for this node's validators, such as `double-voter`. Development networks only."""
     executor: Literal["process", "inline"] = "process"

@@ -16,7 +16,7 @@ NONCE_BASE = 2**52
 _POSITION_BITS = 46
 """Low bits of a delivery's synthetic `nonce` that hold the message's sequence number. The whole nonce must fit a JavaScript number."""
 SHORT_NONCE_BASE = 2**30
-"""Lowest `nonce` of a delivery with the setting `delivery_nonces = "short"`. All such nonces fit a signed column of 32 bits."""
+"""Lowest `nonce` of a delivery from rules 5 on, or with `delivery_nonces = "short"`. All such nonces fit a signed column of 32 bits."""
 _SHORT_POSITION_BITS = 24
 
 

@@ -18,7 +18,7 @@ class Failure(IntEnum):
     """The ways in which a real network can fail a call or callback that would otherwise succeed."""
 
     SKIP = 1
-    """It does not run, as if the base fee had risen far above its prepaid price."""
+    """It does not run. Before rules 5, that happens when the base fee has risen far above its prepaid price."""
     OUT_OF_GAS = 2
     """Its code uses all its gas."""
 

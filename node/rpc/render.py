@@ -41,9 +41,10 @@ class DeliveryFormat:
 
     def nonce(self, receipt: CrossShardReceipt, version: int) -> int:
         """Return the `nonce` that clients see for a delivery in a block of the given version."""
-        if self.has_short_nonces:
+        rules = self.parameters.block_rules(version)
+        if self.has_short_nonces or rules.has_short_delivery_nonces:
             return short_nonce(receipt.source, receipt.nonce)
-        return unique_nonce(receipt) if self.parameters.block_rules(version).has_unique_delivery_nonces else self.nonce_base + receipt.nonce
+        return unique_nonce(receipt) if rules.has_unique_delivery_nonces else self.nonce_base + receipt.nonce
 
 
 def transaction_type(raw: bytes) -> int:

@@ -13,7 +13,7 @@ OPTION = "--messages-per-block"
 WIDE_RULES = min(version for version, rules in BLOCK_RULES.items() if rules.has_wide_channels)
 """The first rules version with wide channels."""
 WIDE_MESSAGES = WIDE_LIMITS.receipts_per_block_max
-UPGRADE_COMMAND = f"`shardnet upgrade --rules {WIDE_RULES}`"
+UPGRADE_COMMAND = f"`shardnet upgrade --rules {NEWEST}`"
 DEFAULTS_TEXT = f"{WIDE_MESSAGES}, or {MESSAGES_PER_BLOCK} before protocol version {WIDE_RULES}"
 LIMIT_HINT = f"the limit follows from the network's {OPTION}"
 """A remark for users, who may not run the network."""

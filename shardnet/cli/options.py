@@ -92,7 +92,7 @@ compilers = click.option(
 delivery_nonces = click.option(
     "--delivery-nonces",
     type=click.Choice(["wide", "short"]),
-    help="Nonces of deliveries in JSON-RPC. short is for indexers that store a nonce in 32 bits.  [default: wide]",
+    help="Nonces of deliveries in blocks before protocol version 5. short fits indexers' 32 bits.  [default: wide]",
 )
 messages_per_block = click.option(
     "--messages-per-block",

@@ -8,7 +8,7 @@ from typing import Any
 from primitives.errors import StartupRefused
 from primitives.rules import NEWEST
 from shardnet.client.hints import start_command
-from shardnet.cluster.fork_options import FORK_OPTIONS, RULES_MIN, SCHEDULE_OPTIONS, read_message_limit
+from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS
 from shardnet.cluster.layout import (
     EPOCHS_PER_YEAR,
     EPOCHS_PER_YEAR_MAX,
@@ -23,7 +23,6 @@ from shardnet.cluster.layout import (
     is_same_place,
     read_options,
 )
-from shardnet.cluster.upgrading.adopted import stored_upgrade
 
 NO_ECONOMY = "rules that have no economy"
 _DEFAULTS = Options()
@@ -55,8 +54,9 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
 
 
 def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
-    """Return the options for recreating a network with --fresh. Options that are not in `given` keep their previous values.
+    """Return the options for recreating a network with --fresh.
 
+    Options that are not in `given` keep their previous values, except that the protocol version becomes the newest.
     Raises `StartupRefused` if the network also runs on other machines, because recreating it would delete its keys.
     """
     try:
@@ -71,19 +71,7 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
             f"--fresh would delete the keys of a multi-machine network: resume it with {start_command(layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
-    if "rules" not in given:
-        given = given | {"rules": _fresh_rules(layout, stored)}
-    return new_options(given, stored or _DEFAULTS)
-
-
-def _fresh_rules(layout: Layout, stored: Options | None) -> int:
-    """Return the protocol version of the network that --fresh replaces, including its upgrades.
-
-    Return the newest version if there is no such network, or if no new network can have its version.
-    """
-    limit = read_message_limit(layout.genesis, None if stored is None else stored_upgrade(layout, stored))
-    rules = (limit or stored or _DEFAULTS).rules
-    return rules if RULES_MIN <= rules <= NEWEST else NEWEST
+    return new_options({"rules": NEWEST} | given, stored or _DEFAULTS)
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:

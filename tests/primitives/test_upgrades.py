@@ -30,7 +30,7 @@ def test_version_number_and_name_identify_rules_and_fork(version):
     assert parse_version(version_name(version)) == parse_version(f" {version_name(version).upper().replace(', ', ',')} ") == version
 
 
-@pytest.mark.parametrize("name", ["", "osaka", "31", "rules 3", "rules 5, osaka", "rules 3, cancun", "rules 2, prague"])
+@pytest.mark.parametrize("name", ["", "osaka", "31", "rules 3", "rules 24, osaka", "rules 3, cancun", "rules 2, prague"])
 def test_unknown_name_is_rejected_with_an_example(name):
     with pytest.raises(ValueError, match="rules 3, osaka"):
         parse_version(name)

@@ -50,7 +50,11 @@ launch_options = stacked(
     compilers,
     delivery_nonces,
     saving_options,
-    click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options."),
+    click.option(
+        "--fresh",
+        is_flag=True,
+        help="Delete the chains, keys and node.toml files, and start again with the same options and the newest protocol version.",
+    ),
     click.option("--yes", is_flag=True, help="Do not ask before deleting."),
 )
 """Decorator that adds the options whose values go to `parse_launch`."""

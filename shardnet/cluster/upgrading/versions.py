@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from msgspec import UNSET
@@ -96,3 +97,16 @@ def choose_version(versions: Versions, rules: int | None, hardfork: str | None) 
     if RULES_MIN <= active.rules < rules <= NEWEST and all(each.rules < rules for each in versions.available):
         remedy = "its nodes do not know these rules, so install this release on them first"
     raise InvalidConfig("", f"the network runs {active}, and cannot move to rules {rules}, {hardfork}: {remedy}")
+
+
+def upgrade_advice(reports: Sequence[Versions], command: str) -> str | None:
+    """Return a recommendation to adopt the newest rules with `command`, or None if the nodes that sent `reports` run them already."""
+    rules = max((report.active.rules for report in reports), default=NEWEST)
+    if rules >= NEWEST:
+        return None
+    risk = f"recommendation: protocol version {rules} can lose coins that version {NEWEST} returns, so"
+    if rules < RULES_MIN:
+        return f"{risk} create a new network, because this version cannot be upgraded"
+    if all(any(version.rules == NEWEST for version in report.available) for report in reports):
+        return f"{risk} adopt it with {command}"
+    return f"{risk} install this release on all nodes, and then adopt it with {command}"

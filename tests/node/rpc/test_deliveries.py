@@ -57,3 +57,9 @@ def test_delivery_nonces_are_unique_and_fit_a_javascript_number():
     nonces = {int(shown(replace(CALL, source=source, nonce=at), 3)["nonce"], 16) for source in (0, 1, 63) for at in (0, 1, 2**40)}
     assert len(nonces) == 9
     assert 2**52 <= min(nonces) <= max(nonces) < 2**53
+
+
+def test_delivery_nonce_fits_32_signed_bits_from_the_first_block_of_version_5():
+    assert shown(CALL, 5)["nonce"] == hex(2**30 + 2**24 + 4)
+    upgraded = DeliveryFormat(Parameters(rules_version=4, rules_draft=VERSIONS[4].draft))
+    assert [upgraded.nonce(CALL, version) for version in (1, 51)] == [2**52 + 2**46 + 4, 2**30 + 2**24 + 4]

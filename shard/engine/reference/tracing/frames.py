@@ -163,12 +163,11 @@ class CallTracer:
         """Return all call frames. The first is the top-level frame, whose gas figures are those of the whole transaction."""
         if not self._frames:
             kind = "CREATE" if traced.to is None else "CALL"
-            self._frames.append(
-                self.frame_class(
-                    kind=kind, depth=0, sender=traced.sender, to=traced.to, value=traced.value, gas=0, data=traced.data, error=traced.error
-                )
-            )
+            frame = self.frame_class(kind=kind, depth=0, sender=traced.sender, to=traced.to, value=traced.value, gas=0, data=traced.data)
+            self._frames.append(frame)
         top = self._frames[0]
+        # The shard can reject a delivery whose frame has succeeded.
+        top.error = top.error or traced.error
         top.gas = traced.gas
         top.gas_used = traced.gas_used
         return self._frames

@@ -94,8 +94,10 @@ def _traced_transaction(state: TracedState, transaction: Transaction, outcome: T
 
 def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters) -> TracedTransaction:
     value, data, gas = delivered_call(receipt, parameters)
-    what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
-    error = "" if outcome.status else f"{what} not run: its fee is too low for its gas, or its kind cannot be executed"
+    error = "" if outcome.note is None else outcome.note.error
+    if error.startswith("not run"):
+        what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
+        error = f"{what} {error}"
     return TracedTransaction(
         sender=outcome.sender,
         to=outcome.to,

@@ -4,6 +4,7 @@ import json
 
 from primitives.genesis import GenesisAccount
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
+from primitives.rules import VERSIONS
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.executor.queries.tracing import BlockTracer
@@ -59,8 +60,8 @@ def no_meter():
 class Chain:
     """The blocks of one shard, and their traces."""
 
-    def __init__(self, **contracts):
-        genesis = make_genesis()
+    def __init__(self, rules_version=1, **contracts):
+        genesis = make_genesis(rules_version=rules_version, rules_draft=VERSIONS[rules_version].draft)
         accounts = [
             GenesisAccount(address=LOGGING, nonce=1, code=LOGGING_CODE, storage={2: 9, 0: 1}),
             GenesisAccount(address=FAILING, nonce=1, code=FAILING_CODE),

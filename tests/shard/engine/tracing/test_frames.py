@@ -216,3 +216,9 @@ def test_call_that_lacks_the_balance_is_a_failed_frame(engine, opcode, kind):
     assert reverted["error"] == "execution reverted"
     assert chain.trace_call(poor, "parity")["trace"][1]["error"] == "Insufficient balance for transfer"
     assert chain.trace_call(poor, "internal") == []
+
+
+def test_call_tracer_says_that_coins_and_data_found_no_code():
+    chain = Chain(rules_version=5)
+    (name,) = chain.add_deliveries((message(0, to=b"\x77" * 20, data=b"\1"),))
+    assert chain.trace(name)["error"] == "call not run: the call carries coins and data, but its receiver has no code"

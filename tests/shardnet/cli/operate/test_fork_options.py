@@ -72,8 +72,8 @@ def test_start_names_coming_and_provisional_forks(tmp_path, options, said):
 @pytest.mark.parametrize(
     ("options", "said"),
     [
-        ("--rules 1", "must be 2 to 4"),
-        ("--rules 5", "must be 2 to 4"),
+        ("--rules 1", f"must be 2 to {NEWEST}"),
+        (f"--rules {NEWEST + 1}", f"must be 2 to {NEWEST}"),
         ("--osaka-after -1", "must be 0 to"),
         ("--hardfork prague --osaka-after 60", "use only one of the two"),
         ("--amsterdam-after -1", "must be 0 to"),
@@ -155,7 +155,7 @@ def test_network_without_stored_fork_options_keeps_its_rules(tmp_path):
     given = {"rules": 2, "hardfork": "prague", "transaction_gas_cap": False}
     require_same_forks(layout.genesis, given)
     assert merge_options(read_options(layout), given) == read_options(layout)
-    assert fresh_options(layout, {}) == Options(nodes=1, rules=2)
+    assert fresh_options(layout, {}) == Options(nodes=1)
 
 
 def test_fresh_start_keeps_the_hardfork_setting_unless_another_is_given(tmp_path):

@@ -87,20 +87,19 @@ def test_rewritten_options_have_the_values_of_the_genesis_file(command, older):
 
 
 @STARTS
-@pytest.mark.parametrize(("words", "rules"), [("", 3), (f"--rules {NEWEST}", NEWEST)])
-def test_fresh_keeps_the_version_unless_another_is_given(command, older, name, words, rules):
+@pytest.mark.parametrize(("words", "rules"), [("", NEWEST), ("--rules 3", 3)])
+def test_fresh_creates_the_newest_version_unless_another_is_given(command, older, name, words, rules):
     assert command(name, f"--fresh --yes {words}") == 0
     assert (rules_of(older), stored(older)) == (rules, (rules, "everyone"))
 
 
 @STARTS
-def test_upgraded_network_resumes_with_either_version_and_fresh_keeps_the_upgrade(command, older, name):
+def test_upgraded_network_resumes_with_either_version(command, older, name):
     genesis = load_genesis(older.genesis)
     with closing(LevelDatabase(older.node(0) / STORE)) as database:
         database.write_batch([(GENESIS_KEY, genesis_marker(genesis.root, version_of(4, "osaka")))], sync=True)
     assert [command(name, words) for words in ("", "--rules 3", "--rules 4", "--rules 2")] == [0, 0, 0, 2]
     assert require_options(older).rules == 3
-    assert (command(name, "--fresh --yes"), rules_of(older)) == (0, 4)
 
 
 def test_network_of_version_1_resumes_and_moves_but_fresh_creates_the_newest(command, layout):

@@ -15,7 +15,7 @@ from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import explain_unresponsive
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.consequences import Limits
-from shardnet.cluster.upgrading.versions import Version, Versions, choose_version
+from shardnet.cluster.upgrading.versions import Version, Versions, choose_version, upgrade_advice
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, running
 
@@ -270,6 +270,23 @@ def test_dev_reports_and_applies_the_gas_and_limits_of_rules_4_until_a_revert(ca
         assert dev("beacon_getParameters")["activeVersion"]["number"] == hex(42)
         assert dev("evm_revert", snapshot)
         assert state() == before
+
+
+def test_status_recommends_the_newest_rules_until_the_network_has_adopted_them(capsys):
+    with running("--rules", "4") as dev:
+        assert run("status", "--rpc", dev.url) == 0
+        advice, _verdict = capsys.readouterr().out.splitlines()[-2:]
+        assert advice.startswith("recommendation: protocol version 4 can lose coins")
+        assert advice.endswith(f" upgrade --rules {NEWEST}")
+        assert run("upgrade", "--rpc", dev.url, "--rules", str(NEWEST)) == 0
+        assert capsys.readouterr().err.count("change: ") == 4
+        assert run("status", "--rpc", dev.url) == 0
+        assert "recommendation" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("active", "remedy"), [(Version(1, 1, "prague"), "create a new network"), (OSAKA, "install this release")])
+def test_recommendation_says_what_an_upgrade_needs_first(active, remedy):
+    assert f"so {remedy}" in upgrade_advice([Versions(active, None, (RULES_4,))], "shardnet upgrade")
 
 
 def test_staying_names_a_node_whose_acceptance_is_unknown(network, capsys):
