@@ -108,7 +108,7 @@ def test_rules_and_message_limit_of_an_existing_volume_name_the_upgrade(genesis)
     rules, messages = genesis(GENESIS_RULES="4", GENESIS_MESSAGES_PER_BLOCK="900").splitlines()
     assert "GENESIS_RULES is ignored" in rules
     assert "the value 3 (`shardnet upgrade --rules 4`" in rules
-    assert "the value 500 (`shardnet upgrade --rules 4`" in messages
+    assert "the value 500 (`shardnet upgrade --rules 5`" in messages
     assert "upgrade" not in genesis(GENESIS_RULES="2", GENESIS_MESSAGES_PER_BLOCK="400")
 
 
