@@ -17,7 +17,6 @@ from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
 """ABI types of the input for re-executing a rollup block: chain id, hash of the parent block's result, block, and witness trie nodes."""
-CHAIN_ID_END = 2**32
 WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024
 
@@ -49,7 +48,7 @@ def run_replay(computation: ComputationAPI) -> None:
         if len(data) > INPUT_BYTES_MAX:
             raise BadWitness("too large")
         chain_id, before, block, witness = abi_decode(INPUT, data)
-        if not 1 < chain_id < CHAIN_ID_END:
+        if not 1 < chain_id < state.rules.rollup_chain_id_end:
             raise BadWitness(f"the rollup's chain id {chain_id} is out of range")
         computation.output = state.replay(chain_id, gas, before, block, witness, state.meter)
     except (BadWitness, DecodingError, OverflowError):
