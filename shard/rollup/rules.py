@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Annotated, NamedTuple
 
 import rlp
 from eth_abi import encode as abi_encode
+from pydantic import Field
 
 from primitives.blocks import RETURN_CHANNEL_CLOSED, ChannelTerms, ExtraData, ShardReference
-from primitives.forks import GENESIS_VERSION
+from primitives.forks import GENESIS_VERSION, ChainConfig
 from primitives.genesis import Genesis, GenesisAccount
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt, Summary
+from primitives.rules import BlockRules
 from primitives.types import ZERO_ROOT
 from shard.transactions.rlp import items, number, outer_list, text
 
@@ -31,6 +33,13 @@ DATA_MAX = 1024
 """Limit on the call data of a call from the shard into the rollup, in bytes."""
 EXTRA = ExtraData(GENESIS_VERSION, 0, 0, 0, 0)
 """The `extra_data` field of every rollup block header. A rollup runs no consensus, so all consensus values in it are zero."""
+REFUNDING_CHAIN_ID_MIN = 2**32
+"""A rollup with this chain id or a higher one follows `_REFUNDING_RULES`. Before protocol version 5, Replay rejects such ids."""
+_REFUNDING_RULES = BlockRules(returns_alias_coins=True, refunds_calls_without_code=True)
+"""Protocol version 1, with the rules of version 5 that return a call's coins.
+
+An underpaid call is still skipped and refunded. The settlement contract asks for no minimum fee, so anybody could otherwise run free calls.
+"""
 
 
 class _FlooredParameters(Parameters):
@@ -41,13 +50,37 @@ class _FlooredParameters(Parameters):
         return self.base_fee_initial
 
 
+class _RefundingConfig(ChainConfig):
+    """The engine's configuration for a rollup that follows `_REFUNDING_RULES`."""
+
+    def block_rules(self, version: int) -> BlockRules:
+        return _REFUNDING_RULES
+
+
+class _RefundingParameters(_FlooredParameters):
+    """The parameters of a rollup that follows `_REFUNDING_RULES`."""
+
+    chain_id_base: Annotated[int, Field(ge=REFUNDING_CHAIN_ID_MIN - ROLLUP)]
+
+    def block_rules(self, version: int) -> BlockRules:
+        return _REFUNDING_RULES
+
+    def chain_config(self, chain: int) -> ChainConfig:
+        return _RefundingConfig(self.chain_id(chain), {})
+
+
 def parameters_of(chain_id: int, gas_limit: int, *, has_fee_floor: bool = False) -> Parameters:
-    """Return a rollup's chain parameters. Rollups always use version 1 of the protocol rules, so they have no staking.
+    """Return a rollup's chain parameters. Rollups build on protocol version 1, so they have no staking.
 
     Pass the values of the network that the rollup settles on: its `replay_gas` as `gas_limit`, and its `has_rollup_fee_floor`.
     """
+    kind = Parameters
+    if chain_id >= REFUNDING_CHAIN_ID_MIN:
+        kind = _RefundingParameters
+    elif has_fee_floor:
+        kind = _FlooredParameters
     half = gas_limit // 2
-    return (_FlooredParameters if has_fee_floor else Parameters)(
+    return kind(
         shard_count=2,
         chain_id_base=chain_id - ROLLUP,
         gas_limit=gas_limit,

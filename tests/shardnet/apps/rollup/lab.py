@@ -19,13 +19,25 @@ SEQUENCER, VERIFIER, USER = 0, 1, 2
 class Lab:
     """A rollup whose blocks the test builds, posts and challenges. Each shard block takes one second."""
 
+    chain_id = CHAIN_ID
+
     def __init__(
-        self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2, name="kit/rollup_v2", **parameters
+        self,
+        window_seconds=9,
+        window_blocks=9,
+        engine=ReferenceEngine,
+        codes=None,
+        rules_version=2,
+        name="kit/rollup_v2",
+        chain_id=CHAIN_ID,
+        **parameters,
     ):
+        self.chain_id = chain_id
         self.world = World(codes, engine=engine, rules_version=rules_version, replay_gas=GAS, **parameters)
-        self.ledger = Ledger(MemoryDatabase(), CHAIN_ID, GAS, has_fee_floor=rules_version > 2)
+        self.database = MemoryDatabase()
+        self.ledger = Ledger(self.database, chain_id, GAS, has_fee_floor=rules_version > 2)
         genesis = self.ledger.entry(0).id
-        self.contract = self.world.deploy(name, CHAIN_ID, address(SEQUENCER), genesis, window_seconds, window_blocks, BOND)
+        self.contract = self.world.deploy(name, chain_id, address(SEQUENCER), genesis, window_seconds, window_blocks, BOND)
         self.last = self.ledger.entry(0).output
         self.queue, self.nonces, self.batches = [], {}, []
 
@@ -43,7 +55,7 @@ class Lab:
 
     def transaction(self, i, to, value=0, data=b"", gas=21_000, tip=0):
         nonce = self.nonces[i] = self.nonces.get(i, -1) + 1
-        fields = [integer(each) for each in (CHAIN_ID, nonce, tip, GWEI, gas)] + [to or b"", integer(value), data, []]
+        fields = [integer(each) for each in (self.chain_id, nonce, tip, GWEI, gas)] + [to or b"", integer(value), data, []]
         signature = key(i).sign_recoverable(keccak256(b"\x02" + rlp.encode(fields)), hasher=None)
         halves = [integer(int.from_bytes(signature[at : at + 32], "big")) for at in (0, 32)]
         return b"\x02" + rlp.encode([*fields, integer(signature[64]), *halves])

@@ -11,11 +11,11 @@ from node.executors.inline import InlineExecutor
 from node.executors.requests.calls import Call, EstimateGas
 from node.executors.requests.reads import Account
 from primitives.errors import InvalidTransaction
-from primitives.receipts import CrossShardReceipt
+from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import VERSIONS
 from shard.database import MemoryDatabase
 from shard.engines import ROLLUP_ENGINE, make_engine
-from shard.rollup.rules import BASE_FEE_INITIAL, CONTRACT, ROLLUP, PostedBlock
+from shard.rollup.rules import BASE_FEE_INITIAL, CONTRACT, REFUNDING_CHAIN_ID_MIN, ROLLUP, PostedBlock
 from shard.transactions.rlp import creation_address
 from shard.views import CallRequest
 from shardnet.apps.rollup.admission import BATCH_GAS, TRANSACTION_BYTES_MAX
@@ -34,8 +34,8 @@ CODE_BYTES = 24_000
 
 
 @asynccontextmanager
-async def opened(database, has_fee_floor=False):
-    ledger = Ledger(database, CHAIN_ID, GAS, has_fee_floor=has_fee_floor)
+async def opened(database, has_fee_floor=False, chain_id=CHAIN_ID):
+    ledger = Ledger(database, chain_id, GAS, has_fee_floor=has_fee_floor)
     executor = InlineExecutor(ledger.genesis, ROLLUP, database, engine=ROLLUP_ENGINE)
     chain = RollupChain(ledger, executor, COINBASE, lambda event: None, lambda: NOW)
     chain.deposits = DEPOSITS
@@ -271,3 +271,13 @@ async def test_rules_version_3_applies_a_base_fee_floor_to_rollup_blocks_and_cha
     assert lab.post(lab.block(deposits=lab.queue)).status == 1
     assert lab.challenge(0, 0).status == 0
     assert lab.post(lab.block(), lie_at=0).status == lab.challenge(1, 0).status == 1
+
+
+async def test_executor_and_ledger_agree_on_the_refund_of_a_call_to_a_missing_contract():
+    call = CrossShardReceipt(CONTRACT, ROLLUP, 0, ReceiptKind.CALL, address(0), b"\xa1" * 20, COIN, 50_000, 10**14, address(0), b"buy")
+    async with opened(MemoryDatabase(), chain_id=REFUNDING_CHAIN_ID_MIN) as (chain, ledger, _):
+        chain.deposits = (call,)
+        assert await chain.make_block()
+        assert chain.latest.header == ledger.entry(1).header
+        [refund] = ledger.withdrawals(0, 2)
+        assert COIN < refund.amount < COIN + call.fee
