@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from enum import Enum, auto
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -20,6 +21,17 @@ _ENTRY = re.compile(r"(0x[0-9a-f]{40})(\.url)?")
 """The name of a rollup's database, or of its URL file, which remains if the database is moved aside."""
 
 
+class Edition(Enum):
+    """The contract and the rules of a rollup. The same options lead to another address for each edition."""
+
+    REFUNDING = auto()
+    """Like `PROTECTED`, and the rollup refunds a call to a missing contract. Only optimistic rollups have it, from protocol version 5."""
+    PROTECTED = auto()
+    """The contract holds payouts to aliases."""
+    UNPROTECTED = auto()
+    """The contract pays aliases. Such a rollup is only resumed."""
+
+
 class StoredRollup(NamedTuple):
     """A rollup of the data folder, as its contract describes it."""
 
@@ -27,9 +39,12 @@ class StoredRollup(NamedTuple):
     poster: str
     """The address of its operator or sequencer, in lower case."""
     options: Mapping[str, Any]
-    """The other values that determine its address, by parameter name of its `start` command."""
+    """The other options that determine its address, by parameter name of its `start` command."""
+    edition: Edition
     coins: int
     """The contract's balance in wei."""
+    has_run: bool
+    """True if `poster` is known to have posted a batch. Anybody can deploy and fund a rollup in its name, but cannot post for it."""
     is_frozen: bool = False
 
 

@@ -47,7 +47,7 @@ def is_shardnet(rpc: ShardClient) -> bool:
 def default_confirmations(rpc: ShardClient, url: str) -> int | None:
     """Return the default number of confirmations for a bridge message. None means waiting for the `finalized` block."""
     # anvil mines only on demand, so nothing would ever confirm a message.
-    if _is_local(url) and _client_version(rpc).startswith("anvil/"):
+    if is_local(url) and _client_version(rpc).startswith("anvil/"):
         return 0
     with suppress_unless_busy():
         if block_at(rpc, "finalized") is not None:
@@ -55,7 +55,8 @@ def default_confirmations(rpc: ShardClient, url: str) -> int | None:
     return CONFIRMATIONS_WITHOUT_FINALITY
 
 
-def _is_local(url: str) -> bool:
+def is_local(url: str) -> bool:
+    """Return whether a URL specifies this machine by a loopback address or as localhost."""
     host = urlsplit(url.strip()).hostname or ""
     try:
         address = ipaddress.ip_address(host)

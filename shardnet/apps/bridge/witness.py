@@ -229,7 +229,7 @@ class AttesterWitness:
 
     def creation(self) -> bytes:
         """Return this contract's expected init code. Callers derive the address from it to check that the contract is genuine."""
-        return artefact(HOLDERS).creation((self._holders(), self._there.read(HOLDERS, self._address, "needed")))
+        return artefact(HOLDERS).creation((self.holders(), self._there.read(HOLDERS, self._address, "needed")))
 
     def check(self) -> None:
         """Do nothing: a fixed list of attesters never expires, so there is nothing to check."""
@@ -259,14 +259,15 @@ class AttesterWitness:
 
     def _should_attest(self, account: str, attestation: tuple[object, ...]) -> bool:
 
-        if account not in self._holders():
+        if account not in self.holders():
             return False
         bits = self._there.read(
             HOLDERS, self._address, "told", keccak256(encode(["uint256", "address", "bytes32", "bytes32"], attestation))
         )
-        return not bits >> self._holders().index(account) & 1
+        return not bits >> self.holders().index(account) & 1
 
-    def _holders(self) -> list[str]:
+    def holders(self) -> list[str]:
+        """Return the addresses of the attesters, in lower case."""
         found = list[str]()
         # The contract exposes the list only by index.
         while len(found) < 16:
@@ -277,7 +278,7 @@ class AttesterWitness:
         return found
 
     def trust(self) -> str:
-        named = [to_checksum_address(holder) for holder in self._holders()]
+        named = [to_checksum_address(holder) for holder in self.holders()]
         keys = f"{self._there.read(HOLDERS, self._address, 'needed')} of {len(named)} named keys ({', '.join(named)})"
         return keys + describe_wait(self._source.chain)
 

@@ -7,19 +7,22 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from eth_abi.exceptions import DecodingError
+from msgspec import UNSET
 
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.errors import UserError
 from primitives.prices import PRAGUE_PRICES
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from primitives.rules import NEWEST, VERSIONS, Rules
+from primitives.rules import BLOCK_RULES, NEWEST, VERSIONS, Rules
 from shard.contracts import REPLAY
 from shard.contracts.artefacts import artefact, created_address
-from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
+from shard.rollup.rules import CONTRACT, DATA_MAX, REFUNDING_CHAIN_ID_MIN, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
+from shardnet.apps.stored import Edition
 from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.reading import Caller
 from shardnet.client.blocks import Block, block_at, final_block
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import creation_block, read_logs
@@ -150,17 +153,22 @@ class Settlement(RollupContract):
         """The gas limit of the rollup's blocks."""
         return gas_limit_on(self.client, self.shard)
 
-    def protects_aliases(self) -> bool:
-        """Return whether the rollup's chain id is that of the contract that holds payouts to aliases."""
-        return self.terms.chain_id == self._own_chain_id(protects_aliases=True)
+    def edition(self) -> Edition:
+        """Return the edition that the rollup's chain id stands for. An id that `rollup start` does not derive counts as unprotected."""
+        return next((each for each in Edition if self.terms.chain_id == self._own_chain_id(each)), Edition.UNPROTECTED)
 
-    def _own_chain_id(self, protects_aliases: bool) -> int:
+    def has_run(self) -> bool:
+        """Return whether the sequencer has posted the first or the newest batch. After an hour of silence, anybody may post."""
+        posters = (self._window(batch)[0] for batch in (0, max(0, self.state().batches - 1)))
+        return "0x" + self.terms.sequencer.hex() in map(str.lower, posters)
+
+    def _own_chain_id(self, edition: Edition) -> int:
         """Return the chain id that `rollup start` derives from this rollup's terms."""
         from shardnet.apps.rollup.ledger import chain_id_of  # slow to import, and `rollup status` does not need it
 
         terms = self.terms
         shard_id = int(self.rpc.call("eth_chainId"), 16)
-        return chain_id_of(shard_id, terms.sequencer, terms.window_seconds, terms.window_blocks, terms.bond, protects_aliases)
+        return chain_id_of(shard_id, terms.sequencer, terms.window_seconds, terms.window_blocks, terms.bond, edition)
 
     def require_genuine(self, *, allows_any_chain_id: bool = False) -> None:
         """Raise Lookalike unless the `rollup start` of some release created this contract. Call this before paying into it.
@@ -176,21 +184,28 @@ class Settlement(RollupContract):
             if isinstance(error, CallRefused) and not error.is_revert:
                 raise
             raise self._lookalike() from error
-        try:
-            genesis = genesis_output(terms.chain_id, self.gas_limit)
-        except ValueError as error:  # no rollup can have this chain id
-            raise self._lookalike() from error
+        if not 1 < terms.chain_id < _chain_id_end(self.rpc):
+            raise self._lookalike()  # nobody could challenge its batches
+        genesis = genesis_output(terms.chain_id, self.gas_limit)
         by_address = {address_of(terms._replace(genesis=genesis), protects): protects for protects in (False, True)}
         protects = by_address.get(self.address.lower())
-        if protects is None or not (allows_any_chain_id or terms.chain_id == self._own_chain_id(protects)):
+        if protects is None:
+            raise self._lookalike()
+        editions = (Edition.REFUNDING, Edition.PROTECTED) if protects else (Edition.UNPROTECTED,)
+        if not allows_any_chain_id and terms.chain_id not in map(self._own_chain_id, editions):
             raise self._lookalike()
 
     def state(self) -> State:
         return State(*self._read("count", "settled", "head", "deposits", "paid"))
 
+    def _window(self, batch: int) -> tuple[str, int, int]:
+        """Return who posted a batch, and the time and the shard block at which its challenge window ends."""
+        poster, until, until_block = artefact(NAME).decode_result("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
+        return poster, until, until_block
+
     def window_left(self, batch: int) -> tuple[int, int]:
         """Return how many seconds and shard blocks remain in a batch's challenge window, as of the shard's newest block."""
-        (_, until, until_block) = artefact(NAME).decode_result("window", 1, bytes.fromhex(self.read("window", batch)[2:]))
+        _, until, until_block = self._window(batch)
         head = self.head()
         return max(0, until - head.timestamp), max(0, until_block - head.number)
 
@@ -365,6 +380,18 @@ def _creation(terms: Terms, protects_aliases: bool) -> bytes:
 def address_of(terms: Terms, protects_aliases: bool = True) -> str:
     """Return the address of the rollup contract that has these constructor arguments. It is the same on every shard."""
     return created_address(SALT, _creation(terms, protects_aliases))
+
+
+def _chain_id_end(rpc: Caller) -> int:
+    """Return the lowest chain id that is too high for Replay, under the protocol version that is in force."""
+    parameters = get_parameters(rpc)
+    version = parameters.rules_version if parameters.active_version is UNSET else parameters.active_version.rules
+    return BLOCK_RULES[min(version, NEWEST)].rollup_chain_id_end
+
+
+def editions_on(client: Client) -> list[Edition]:
+    """Return the editions of the optimistic rollup whose disputes the network can decide, newest first."""
+    return list(Edition) if _chain_id_end(client) > REFUNDING_CHAIN_ID_MIN else [Edition.PROTECTED, Edition.UNPROTECTED]
 
 
 def gas_limit_on(client: Client, shard: int) -> int:

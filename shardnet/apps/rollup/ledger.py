@@ -23,10 +23,11 @@ from shard.engine.reference.rollup import RollupEngine
 from shard.executor.blocks.rules import genesis_header
 from shard.executor.store.schema import STATE_TABLE, StateReader
 from shard.rollup.replay import InvalidRollupBlock, ReplayedBlock, WitnessRecorder, encode_witness, execute_block, replay
-from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of, reference_of
+from shard.rollup.rules import CONTRACT, REFUNDING_CHAIN_ID_MIN, ROLLUP, Output, PostedBlock, genesis_of, parameters_of, reference_of
 from shard.system import receipt_of_log
 from shard.transactions import Transaction
 from shard.views import CallRequest
+from shardnet.apps.stored import Edition
 
 _LOG = logging.getLogger(__name__)
 BLOCK_TABLE = b"Y"
@@ -202,13 +203,13 @@ def _key(table: bytes, number: int) -> bytes:
     return table + number.to_bytes(8, "big")
 
 
-def chain_id_of(
-    shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int, protects_aliases: bool = True
-) -> int:
-    """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id fits in 32 bits."""
+def chain_id_of(shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int, edition: Edition) -> int:
+    """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)
-    digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values) + (b"v2" if protects_aliases else b""))
-    return 2**31 + int.from_bytes(digest, "big") % 2**30
+    suffix = b"" if edition is Edition.UNPROTECTED else b"v2"
+    digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values) + suffix)
+    lowest = REFUNDING_CHAIN_ID_MIN if edition is Edition.REFUNDING else 2**31
+    return lowest + int.from_bytes(digest, "big") % 2**30
 
 
 def genesis_output(chain_id: int, gas_limit: int) -> bytes:

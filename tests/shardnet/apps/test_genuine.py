@@ -13,10 +13,13 @@ from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.bridge.settings import Settings
 from shardnet.apps.bridge.side import Side
 from shardnet.apps.payments.home import Home
-from shardnet.apps.rollup.contract import Settlement
+from shardnet.apps.rollup.contract import Settlement, editions_on
 from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
+from shardnet.apps.settling import Lookalike
+from shardnet.apps.stored import Edition
 from shardnet.apps.zk.contract import ZkContract
 from shardnet.apps.zk.rules.poseidon import constants
+from tests.e2e.amsterdam.support import command
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import running
 
@@ -81,14 +84,27 @@ def proxy(dev, target):
 def test_contracts_of_all_releases_are_accepted(dev):
     assert (create_rollup(dev), create_zk(dev)) == (ROLLUP, ZK)
     Settlement(dev.client, SHARD, ROLLUP).require_genuine(allows_any_chain_id=True)
-    own_id = chain_id_of(chain_id(dev), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, protects_aliases=False)
+    own_id = chain_id_of(chain_id(dev), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, Edition.UNPROTECTED)
     Settlement(dev.client, SHARD, create_rollup(dev, chain_id=own_id)).require_genuine()
-    assert chain_id_of(735_701, bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, protects_aliases=False) == ROLLUP_CHAIN_ID
+    assert chain_id_of(735_701, bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, Edition.UNPROTECTED) == ROLLUP_CHAIN_ID
     ZkContract(dev.client, SHARD, ZK).require_genuine()
     assert "0x" + Home(dev.client, SHARD).address.hex() == PAYMENTS
     for version, addresses in BRIDGES.items():
         side = Side(SimpleNamespace(id=735_700), 31_337, Settings("", 0, OWNER, version=version))
         assert (side.gateway, side.lockbox) == addresses
+
+
+def test_rollup_with_new_rules_is_accepted_only_once_the_network_can_decide_its_disputes():
+    with running("--rules", "4") as old:
+        own_id = chain_id_of(chain_id(old), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN, Edition.REFUNDING)
+        address = create(old, artefact("kit/rollup_v2").creation((own_id, OWNER, genesis_output(own_id, 400_000), 120, 60, 10 * COIN)))
+        settlement = Settlement(old.client, SHARD, address)
+        assert editions_on(old.client)[0] is Edition.PROTECTED
+        with pytest.raises(Lookalike):
+            settlement.require_genuine(allows_any_chain_id=True)
+        command(old, "upgrade", "--rules", 5)
+        assert editions_on(old.client)[0] is Edition.REFUNDING
+        settlement.require_genuine()
 
 
 LOOKALIKES = {

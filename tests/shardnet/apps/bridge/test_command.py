@@ -6,9 +6,11 @@ from unittest.mock import Mock
 import pytest
 from click.testing import CliRunner
 
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.apps.bridge import public_keys
 from shardnet.apps.bridge.settings import read_settings
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX
 from shardnet.cli.apps import bridge as command
@@ -19,7 +21,7 @@ from tests.shardnet.apps.bridge.test_relay import COINS, FRIEND, OWNER, USER, Lo
 
 YES = bytes.fromhex("632432ef2660e01b5f5260205ff3")
 """A receiver that takes every message."""
-RISK = "warning: a stranger can take the coins that this bridge pays to contracts on other shards"
+RISK = "warning: before protocol version 5, a stranger can take the coins that this bridge pays to contracts on other shards"
 UP = ("up", "--to", "http://x", "--shard", "1")
 unprotected = pytest.mark.parametrize("bridge", [{"protects_aliases": False}], indirect=True, ids=["unprotected"])
 CREATION = b"\x6d" + YES + bytes.fromhex("5f52600e6012f3")
@@ -164,3 +166,41 @@ def test_option_opens_a_protected_bridge_and_the_unprotected_one_stays_usable(br
 
 def test_no_option_deploys_an_unprotected_bridge(bridge):
     assert "no unprotected bridge is deployed" in bridge.run(*UP, "--name", "new", "--no-protect-aliases")
+
+
+HARDHAT_19 = "0x8626f6940e2eb28930efb4cef49b2d1f2c9c1199"
+LOCAL, REMOTE = "http://127.0.0.1:1", "http://chain.invalid"
+
+
+@pytest.mark.parametrize(
+    ("key", "words", "option"),
+    [
+        (None, ("--to", REMOTE), "--from"),
+        (TEST_ACCOUNTS[3].key, ("--to", REMOTE, "--holder", FRIEND), "--from"),
+        (None, ("--to", LOCAL, "--rpc", REMOTE), "--from"),
+        (OWNER, ("--to", REMOTE, "--owner", "1"), "--owner"),
+        (OWNER, ("--to", REMOTE, "--holder", FRIEND, "--holder", HARDHAT_19), "--holder"),
+    ],
+)
+def test_public_account_is_rejected_before_a_remote_chain_is_contacted(monkeypatch, tmp_path, key, words, option):
+    monkeypatch.setattr(command, "_chains", Mock(side_effect=AssertionError))
+    done = CliRunner(env={"SHARDNET_KEY": key}).invoke(command.bridge, ["up", *words, "--data-dir", str(tmp_path)])
+    assert f"{option}: everybody knows the key of test account" in str(done.exception)
+
+
+def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge, monkeypatch):
+    bridge.send(5 * 10**17, "0x" + address(2).hex())
+    assert "the bridge is open" in bridge.run(*UP)
+    assert "everybody knows" in bridge.run("send", "--amount", "0.1", "--to", "1")
+    monkeypatch.setattr(public_keys, "is_public", lambda account: account in ("0x" + address(0).hex(), "0x" + address(1).hex()))
+    exposed = f"this bridge trusts 0x{address(0).hex()}, whose key everybody knows"
+    assert exposed in bridge.run("send", "--amount", "0.1", "--to", FRIEND, key=USER)
+    assert "sent 0.5 coins" in bridge.run("send", "--back", "--amount", "0.5", "--to", FRIEND, key=USER)
+    assert f"warning: {exposed}" in bridge.run(*UP)
+    assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 5 * 10**17
+    assert "--from: everybody knows" in bridge.run(*UP, "--owner", "0x" + address(0).hex(), key=KEYS[1])
+    assert "--from: everybody knows" in bridge.run(*UP, "--name", "new")
+    bridge.home.chain.world = LocalChain(1, Beacon(8)).world
+    bridge.away.chain.world = LocalChain(0).world
+    assert "--from: everybody knows" in bridge.run(*UP)
+    assert "the bridge is open" in bridge.run("up", "--to", LOCAL)

@@ -7,9 +7,14 @@ import pytest
 from click.testing import CliRunner
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from primitives.errors import InvalidConfig, StartupRefused
+from primitives.errors import InvalidConfig
 from shard.contracts.artefacts import artefact, created_address
-from shardnet.apps.rollup.contract import Settlement
+from shard.database import MemoryDatabase
+from shard.rollup.rules import PostedBlock
+from shardnet.apps.rollup.contract import Settlement, gas_limit_on
+from shardnet.apps.rollup.ledger import Ledger
+from shardnet.apps.settling import NoRollup
+from shardnet.apps.stored import Edition
 from shardnet.apps.zk import operator
 from shardnet.apps.zk.contract import ZkContract, creation_code
 from shardnet.apps.zk.proving.groth16 import ProvingKey
@@ -22,8 +27,8 @@ from tests.shardnet.apps.zk.lab import VERIFYING_KEY
 
 SECRET = "0x" + "5e" * 32
 OWN_OPTIONS = {"zk": "--slots 1 --exit-after 600", "rollup": "--window 30 --window-blocks 5 --bond 1000.5"}
-RISK = "warning: a stranger can take the coins that this rollup pays to contracts on other shards"
-RESUME = "--no-protect-aliases"
+RISK = "warning: before protocol version 5, a stranger can take the coins that this rollup pays to contracts on other shards"
+EARLIER = [("zk", Edition.UNPROTECTED), ("rollup", Edition.UNPROTECTED), ("rollup", Edition.PROTECTED)]
 both_kinds = pytest.mark.parametrize("kind", OWN_OPTIONS)
 
 
@@ -50,13 +55,24 @@ class Folder:
 
     def unprotected(self, kind, options):
         """Create a rollup as releases up to 0.10.0 did without --protect-aliases."""
-        with patch.object(resuming, "choose_options", lambda client, folder, given, *_: given | {"protect_aliases": False}):
+        return self.earlier(kind, options, Edition.UNPROTECTED)
+
+    def earlier(self, kind, options, edition):
+        with patch.object(resuming, "choose_options", lambda client, folder, given, _: given | {"edition": edition}):
             return self.start(kind, options)
+
+    def post(self, account):
+        """Post an empty first block to the optimistic rollup that started last."""
+        settlement = Settlement(self.dev.client, 0, self.address)
+        ledger = Ledger(MemoryDatabase(), settlement.terms.chain_id, gas_limit_on(self.dev.client, 0), has_fee_floor=True)
+        entry = ledger.add(PostedBlock(0, bytes(20), (), ()))
+        batch = tuple(ledger.entry(0).output), [entry.data], [entry.id], tuple(entry.output)
+        settlement.submit(TEST_ACCOUNTS[account].key, "post", *batch, value=settlement.terms.bond)
 
     def is_protected(self, kind, address):
         contract = {"zk": ZkContract, "rollup": Settlement}[kind](self.dev.client, 0, address)
         contract.require_genuine()
-        return contract.protects_aliases()
+        return contract.protects_aliases() if kind == "zk" else contract.edition() is not Edition.UNPROTECTED
 
     def forget(self, address):
         (self.path / "rollups" / address).rmdir()
@@ -99,7 +115,7 @@ def test_omitted_options_resume_the_stopped_rollup_with_coins(folder, kind):
     assert (folder.start(kind, options), folder.errors) == (old, "")
     for given in ("", "--from 1", OWN_OPTIONS[kind]):
         assert folder.start(kind, given) == old
-        assert folder.errors == f"resuming rollup {old}, which holds 5 coins, with {options} --protect-aliases\n"
+        assert folder.errors == f"resuming rollup {old}, which holds 5 coins, with {options}\n"
 
 
 @both_kinds
@@ -109,7 +125,7 @@ def test_changed_option_starts_a_second_rollup_and_says_how_to_resume_the_first(
     for action in ("creating a new rollup", "running rollup"):
         assert folder.start(kind, "--from 0") != old
         assert folder.errors.startswith(f"warning: {action}")
-        assert folder.errors.endswith(f"rollup {old} of this data folder holds 5 coins: to resume it, give {options} --protect-aliases\n")
+        assert folder.errors.endswith(f"rollup {old} of this data folder holds 5 coins: to resume it, give --from 1 --resume {old}\n")
 
 
 def test_running_rollup_and_ambiguous_options_lead_to_a_new_rollup_with_warnings(folder):
@@ -131,7 +147,7 @@ def test_rollup_of_a_secret_key_is_named_without_that_key(folder):
     assert folder.start("zk", f"--from {SECRET}") == old
     assert SECRET[2:] not in folder.errors
     assert folder.start("zk") != old
-    assert f"give --from <the key of {address}> --on 0 --slots 1" in folder.errors
+    assert f"give --from <the key of {address}> --resume {old}" in folder.errors
 
 
 def test_empty_rollup_and_rollup_of_the_other_kind_are_not_mentioned(folder):
@@ -191,9 +207,7 @@ def test_unprotected_rollup_is_resumed_with_a_warning(folder, kind):
     assert folder.errors.startswith(RISK)
     folder.fund()
     assert folder.start(kind) == old
-    assert folder.errors.startswith(
-        f"resuming rollup {old}, which holds 5 coins, with --from 0 --on 0 {OWN_OPTIONS[kind]} {RESUME}\n{RISK}"
-    )
+    assert folder.errors.startswith(f"resuming rollup {old}, which holds 5 coins, with --from 0 --on 0 {OWN_OPTIONS[kind]}\n{RISK}")
 
 
 @both_kinds
@@ -203,29 +217,50 @@ def test_option_runs_a_protected_rollup_beside_the_unprotected_one(folder, kind)
     new = folder.start(kind, f"{OWN_OPTIONS[kind]} --protect-aliases")
     assert folder.is_protected(kind, new)
     assert folder.start(kind, OWN_OPTIONS[kind]) == new
-    remedy = f"to resume it, give --from 0 --on 0 {OWN_OPTIONS[kind]} {RESUME}"
+    remedy = f"to resume it, give --from 0 --resume {old}"
     assert folder.errors.endswith(f"{old} of this data folder holds 5 coins: {remedy}\n")
-    assert folder.start(kind, f"{OWN_OPTIONS[kind]} {RESUME}") == old
+    assert folder.start(kind, f"--from 0 --resume {old}") == old
+    assert folder.start(kind, OWN_OPTIONS[kind]) == new
+    assert folder.is_protected(kind, folder.start(kind))
 
 
-@both_kinds
-def test_unprotected_rollup_of_a_stranger_is_never_run_unasked(folder, kind):
-    strange = folder.unprotected(kind, OWN_OPTIONS[kind])
+@pytest.mark.parametrize(("kind", "edition"), EARLIER)
+def test_earlier_rollup_that_a_stranger_has_deployed_and_funded_is_run_only_by_its_address(folder, kind, edition):
+    strange = folder.earlier(kind, OWN_OPTIONS[kind], edition)
+    folder.fund()
     folder.forget(strange)
     new = folder.start(kind, OWN_OPTIONS[kind])
-    assert folder.is_protected(kind, new)
-    folder.forget(new)
-    folder.address = strange
-    folder.fund()
-    with pytest.raises(StartupRefused, match=f"{strange} has these options and holds 5 coins"):
-        folder.start(kind, OWN_OPTIONS[kind])
-    assert folder.start(kind, f"{OWN_OPTIONS[kind]} {RESUME}") == strange
+    assert (new != strange, folder.is_protected(kind, new)) == (True, True)
+    assert folder.errors.endswith(f"holds 5 coins, but this account has not run it: if you have deployed it, add --resume {strange}\n")
+    assert folder.start(kind, f"--resume {strange}") == strange
+
+
+@pytest.mark.parametrize("edition", [Edition.UNPROTECTED, Edition.PROTECTED])
+@pytest.mark.parametrize(("poster", "is_resumed"), [(0, True), (1, False)])
+def test_earlier_rollup_is_resumed_from_another_folder_if_its_sequencer_has_posted(folder, edition, poster, is_resumed):
+    old = folder.earlier("rollup", "", edition)
+    folder.forget(old)
+    folder.dev("evm_increaseTime", 3601)
+    folder.post(poster)
+    assert (folder.start("rollup") == old) == is_resumed
+
+
+def test_protected_rollup_with_the_earlier_rules_is_resumed_and_a_new_one_gets_the_new_rules(folder):
+    old = folder.earlier("rollup", "", Edition.PROTECTED)
+    for options in ("", "--protect-aliases"):
+        assert (folder.start("rollup", options), folder.errors) == (old, "")
+    assert Settlement(folder.dev.client, 0, folder.start("rollup", "--from 1")).edition() is Edition.REFUNDING
 
 
 @both_kinds
-def test_no_option_deploys_an_unprotected_rollup(folder, kind):
-    with pytest.raises(InvalidConfig, match="no unprotected rollup is deployed"):
-        folder.start(kind, RESUME)
+def test_resume_deploys_nothing_and_rejects_options_that_contradict_the_rollup(folder, kind):
+    old = folder.unprotected(kind, f"--from 1 --on 1 {OWN_OPTIONS[kind]}")
+    assert folder.start(kind, f"--resume {old}") == old
+    for options in ("--from 2", "--protect-aliases"):
+        with pytest.raises(InvalidConfig, match=f"these options do not lead to rollup {old}"):
+            folder.start(kind, f"--resume {old} {options}")
+    with pytest.raises(NoRollup):
+        folder.start(kind, f"--resume 0x{'12' * 20}")
 
 
 @both_kinds
