@@ -20,7 +20,7 @@ def upgrade(dev):
     assert command(dev, "upgrade", "--rules", 4)[-1]["version"]["rules"] == 4
 
 
-@pytest.mark.parametrize("options", [BEFORE_UPGRADE, pytest.param((), marks=RELEASE)], ids=["upgraded", "created"])
+@pytest.mark.parametrize("options", [BEFORE_UPGRADE, pytest.param(("--rules", "4"), marks=RELEASE)], ids=["upgraded", "created"])
 @pytest.mark.parametrize("adapter", [test_rollup.Verifier, *(pytest.param(each, marks=RELEASE) for each in OTHERS)])
 def test_application_finishes_a_waiting_transaction_and_continues(adapter, options, tmp_path, monkeypatch):
     monkeypatch.setattr("shardnet.apps.payments.payer.FIRST_LOCK_SECONDS", test_payments.LOCK_SECONDS)
