@@ -74,7 +74,7 @@ def parameters_of(chain_id: int, gas_limit: int, *, has_fee_floor: bool = False)
 
     Pass the values of the network that the rollup settles on: its `replay_gas` as `gas_limit`, and its `has_rollup_fee_floor`.
     """
-    kind = Parameters
+    kind: type[Parameters] = Parameters
     if chain_id >= REFUNDING_CHAIN_ID_MIN:
         kind = _RefundingParameters
     elif has_fee_floor:
