@@ -91,4 +91,4 @@ def test_limit_of_the_commands_equals_that_of_the_rules(rules, messages):
 )
 def test_remedy_names_only_what_raises_the_limit(rules, messages, can_create, can_upgrade):
     remedy = SendingLimit(rules, messages).remedy
-    assert ("a higher --messages-per-block" in remedy, "upgrade --rules 4" in remedy) == (can_create, can_upgrade)
+    assert ("a higher --messages-per-block" in remedy, "upgrade --rules 5" in remedy) == (can_create, can_upgrade)
