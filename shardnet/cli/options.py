@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from decimal import Decimal, InvalidOperation, localcontext
-from functools import partial, reduce
+from functools import reduce
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -23,7 +23,7 @@ from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
 from shardnet.cli.option_types import Float
 from shardnet.cli.other_network import require_no_network_elsewhere
-from shardnet.cli.url_shard import require_known_shard, take_url_shard, warn_of_url_shard
+from shardnet.cli.url_shard import require_known_shard, take_url_shard
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command, start_command
 from shardnet.client.rpc import Client
@@ -360,18 +360,12 @@ AMOUNT = Coins(allows_zero=False)
 SHARD = click.IntRange(0, SHARDS_MAX - 1)
 
 
-def shard_of_url(help: str) -> Callable[[Command], Command]:
-    """Return the option --shard for a command that takes the shard of its --rpc URL by default."""
-    return click.option("--shard", type=SHARD, default=0, callback=take_url_shard, show_default="that of --rpc, or 0", help=help)
+def shard_of_url(help: str, flag: str = "--shard") -> Callable[[Command], Command]:
+    """Return the option for the shard on which a command acts. Its default is the shard of the --rpc URL."""
+    return click.option(flag, "shard", type=SHARD, default=0, callback=take_url_shard, show_default="that of --rpc, or 0", help=help)
 
 
-def shard_or_zero(help: str, flag: str = "--shard", only_with: str | None = None) -> Callable[[Command], Command]:
-    """Return a shard option whose default is 0 with any --rpc URL, and which warns if the URL names another shard.
-
-    `only_with` is the name of a parameter without which the command ignores the shard.
-    """
-    callback = partial(warn_of_url_shard, only_with=only_with)
-    return click.option(flag, "shard", type=SHARD, default=0, callback=callback, show_default=True, help=help)
+shard_or_zero = shard_of_url
 
 
 def print_json(value: object) -> None:

@@ -1,13 +1,13 @@
-"""Relates a command's shard option to the shard that its --rpc URL names (docs/guide/running.md#endpoints).
+"""Gives a command's shard option, if it is omitted, the shard that the --rpc URL selects (docs/guide/running.md#endpoints).
 
 A URL names a shard by its path, or by being that shard's port. Only the node knows its ports, and a proxy may forward any address to
-one. So without such a path, the chain id at the URL decides. These callbacks rely on --rpc being eager, and on click processing the
+one. So without such a path, the chain id at the URL decides. The callback relies on --rpc being eager, and on click processing the
 given options before the omitted ones.
 """
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
+from contextlib import closing
 
 import click
 from click.core import ParameterSource
@@ -23,10 +23,10 @@ _FAILURE_KEY = "shardnet.url_shard_failure"
 _SHARD_DIGITS_MAX = 9
 
 
-def take_url_shard(context: click.Context, option: click.Parameter, shard: int) -> int:
-    """Return the given shard, or else that of the --rpc URL, or else the default."""
+def take_url_shard(context: click.Context, option: click.Parameter, shard: int | None) -> int | None:
+    """Return the given shard, or else that of the --rpc URL, or else the default. A default of None stands for every shard."""
     url = context.params.get("rpc")
-    if not isinstance(url, str) or _is_given(context, option.name):
+    if not isinstance(url, str) or context.get_parameter_source(option.name or "") == ParameterSource.COMMANDLINE:
         return shard
     try:
         named = _find_shard(url)
@@ -34,34 +34,19 @@ def take_url_shard(context: click.Context, option: click.Parameter, shard: int) 
         # Mistakes in the other options are reported first.
         context.meta[_FAILURE_KEY] = error
         return shard
-    return shard if named is None else named
+    # The port of shard 0 is the usual address of a whole node, so only a path narrows "every shard" to shard 0.
+    if named is None or (named == 0 and not chain_path(url)):
+        return shard
+    return named
+
+
+warn_of_url_shard = take_url_shard
 
 
 def require_known_shard() -> None:
     """Raise the error that kept `take_url_shard` from finding the shard. Otherwise a node that is back would get the default."""
     if (error := click.get_current_context().meta.get(_FAILURE_KEY)) is not None:
         raise error
-
-
-def warn_of_url_shard(context: click.Context, option: click.Parameter, shard: int | None, only_with: str | None = None) -> int | None:
-    """Return `shard`. Warn if it is a default that differs from the shard of the --rpc URL. None stands for every shard."""
-    url = context.params.get("rpc")
-    is_unused = _is_given(context, "is_script") or (only_with is not None and not _is_given(context, only_with))
-    if not isinstance(url, str) or is_unused or _is_given(context, option.name):
-        return shard
-    with suppress(UserError):  # The command's own requests report a node that fails.
-        named = _find_shard(url)
-        # The port of shard 0 is the usual address of a whole node.
-        if named not in (None, shard) and (named or chain_path(url)):
-            flag = option.opts[0]
-            used = "every shard" if shard is None else f"shard {shard}"
-            problem = f"--rpc names shard {named}, but {flag} keeps its default, {used}"
-            click.echo(f"warning: {problem}: add {flag} {named} to use {'only ' if shard is None else ''}that one", err=True)
-    return shard
-
-
-def _is_given(context: click.Context, name: str | None) -> bool:
-    return context.get_parameter_source(name or "") == ParameterSource.COMMANDLINE
 
 
 def _find_shard(url: str) -> int | None:

@@ -12,7 +12,7 @@ from primitives.api.staking import GovernanceProposal, Stakes
 from primitives.economy import BP, Policy
 from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_or_zero
+from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.api.economy import get_economy
@@ -67,7 +67,7 @@ def _as_text(proposal: GovernanceProposal) -> str:
 @click.option("--value", "--amount", type=click.IntRange(0), help="Its new value, in basis points: 10,000 is 100 %.")
 @click.option("--pay", type=COINS, help="Coins to pay from the treasury, in place of a parameter.")
 @click.option("--to", type=ADDRESS, help="Address that receives the payment.")
-@shard_or_zero("Shard of that address.", only_with="pay")
+@shard_of_url("Shard of that address.")
 @key_file
 @_TIMEOUT
 @on_network

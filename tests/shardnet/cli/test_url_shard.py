@@ -1,4 +1,4 @@
-"""Without its shard option, every command takes the shard of its --rpc URL or warns."""
+"""Without its shard option, every command takes the shard of its --rpc URL."""
 
 import json
 
@@ -12,10 +12,8 @@ from tests.shardnet.cli.test_conventions import commands
 from tests.shardnet.dev.support import RECEIVER, running
 from tests.shardnet.network_results import network_result
 
-TAKING = ("send", "call", "faucet", "token send")
 SECOND_SHARDS = ("to_shard", "home")
 """Options for another shard than the one on which the command's account acts."""
-NEEDED = {"gov propose": ["--pay", "1"], "stake leave": ["--from", "0"]}
 REQUIRED = {"key|index": "0", "address": "0x" + "11" * 20, "contract": "0x" + "11" * 20}
 NODE = "http://127.0.0.1:1"
 SHARD_1_PORT = "http://127.0.0.1:2"
@@ -59,19 +57,11 @@ def parse(node, capsys, monkeypatch, tmp_path):
 
 @pytest.mark.parametrize("url", [f"{NODE}/shard/1", SHARD_1_PORT])
 @pytest.mark.parametrize("name", COMMANDS)
-def test_command_takes_the_shard_of_its_url_or_warns(name, url, parse):
+def test_command_takes_the_shard_of_its_url(name, url, parse):
     flag = COMMANDS[name][1].opts[0]
-    words = (*NEEDED.get(name, ()), "--rpc", url)
-    default, silence = parse(name, *NEEDED.get(name, ()), "--rpc", NODE)
-    assert (default, silence) == (None if name == "deploy" else 0, "")
-    shard, warning = parse(name, *words)
-    if name in TAKING:
-        assert (shard, warning) == (1, "")
-    else:
-        assert shard == default
-        assert warning.startswith(f"warning: --rpc names shard 1, but {flag} keeps its default, ")
-    assert parse(name, *words, "--json") == (shard, warning)
-    assert parse(name, flag, "0", *words) == (0, "")
+    assert parse(name, "--rpc", NODE) == (None if name == "deploy" else 0, "")
+    assert parse(name, "--rpc", url) == (1, "")
+    assert parse(name, flag, "0", "--rpc", url) == parse(name, "--rpc", url, flag, "0") == (0, "")
 
 
 @pytest.mark.parametrize(
@@ -90,13 +80,8 @@ def test_path_outranks_the_port(url, shard, parse, tmp_path):
     assert parse("faucet", "--rpc", url) == parse("faucet", "--rpc", "@url") == (shard, "")
 
 
-def test_deploy_warns_of_the_path_of_shard_0(parse):
-    assert "keeps its default, every shard: add --shard 0 to use only that one" in parse("deploy", "--rpc", f"{NODE}/shard/0")[1]
-
-
-@pytest.mark.parametrize("words", [["gov propose"], ["stake leave"], ["deploy", "--script"]])
-def test_default_that_is_not_used_gets_no_warning(words, parse):
-    assert parse(*words, "--rpc", f"{NODE}/shard/1")[1] == ""
+def test_deploy_takes_shard_0_only_from_a_path(parse):
+    assert [parse("deploy", "--rpc", NODE + path)[0] for path in ("/shard/0", "/", "/beacon")] == [0, None, None]
 
 
 def test_failed_lookup_never_falls_back_to_shard_0(monkeypatch, capsys):
