@@ -11,6 +11,7 @@ import trio
 
 from node.executors.requests.base import ClientCall, ClientRead, Result
 from node.executors.requests.calls import Call, Logs
+from node.executors.requests.reads import Code
 from node.rpc.context import Context
 from node.rpc.errors import REVERTED, SERVER, RpcError, history_start, query_error
 from node.rpc.params.forms import data
@@ -145,3 +146,20 @@ async def view(context: Context, shard: int, to: bytes, call: bytes, tag: Litera
         raise response
     assert isinstance(response, msgspec.Raw), "a result is JSON"
     return bytes.fromhex(msgspec.json.decode(response, type=str)[2:])
+
+
+async def read_code(context: Context, shard: int, address: bytes) -> bytes:
+    """Return an account's code in a shard's latest block. Raise `RpcError` if no node gives a valid response."""
+    here = context.backend.shard(shard)
+    if here is not None:
+        return await here.request(Code("latest", address)) or b""
+    if context.remote is None:
+        raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
+    (response,) = await context.remote.call(shard, "eth_getCode", [(data(address), "latest")])
+    if isinstance(response, RpcError):
+        raise response
+    assert isinstance(response, msgspec.Raw), "a result is JSON"
+    try:
+        return bytes.fromhex(msgspec.json.decode(response, type=str).removeprefix("0x"))
+    except (msgspec.DecodeError, ValueError):
+        raise RpcError(SERVER, f"a peer sent invalid code for shard {shard}: try again, or use a node that hosts it") from None

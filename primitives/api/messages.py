@@ -82,7 +82,7 @@ class UnsignedTransfer(Record):
     value: Quantity
     """The transaction's value, in wei. It is the requested amount plus `fee`."""
     fee: Quantity
-    """The fee for the delivery, in wei. It is 0 for a transfer."""
+    """The fee for the delivery, in wei. It is 0 unless the recipient is a contract."""
 
 
 class UnsignedCall(UnsignedTransfer):

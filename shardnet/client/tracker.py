@@ -12,7 +12,7 @@ from primitives.api.message_status import Delivery, MessageStatus
 from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
-from shardnet.client.abis.proxies import error_owners, is_precompile
+from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.api.messages import get_messages, simulate_transaction
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
@@ -149,8 +149,6 @@ class TransactionTracker:
     def _steps(self) -> Iterator[Step]:
         request = self._request
         self._check_shards()
-        if self._calls_nothing():
-            yield Step(ADVICE, f"warning: no code at {with_checksum(request.to)} on shard {request.to_shard}, so the call runs nothing")
         where = request.source
         receipt = None
         while receipt is None:  # Only the faucet's transfer is requested again, after it has lost its nonce.
@@ -333,22 +331,6 @@ class TransactionTracker:
     def _message(self, name: str, step: Callable[[MessageStatus], object] = lambda message: message) -> MessageStatus | None:
         """Return a cross-shard message's status, or None if it is unknown or has not reached the step that `step` selects."""
         return next((message for message in get_messages(self._client, name)[:1] if step(message) is not None), None)
-
-    def _calls_nothing(self) -> bool:
-        """Return whether the request is a contract call to an address that has no code."""
-        request = self._request
-        is_call = request.through is None and (request.call is not None or bool(request.data))
-        return is_call and self._lacks_code(request.to, request.to_shard)
-
-    def _lacks_code(self, address: str, shard: int) -> bool:
-        """Return whether a call to `address` would run no code. Return False if the node cannot tell."""
-        if is_precompile(address):
-            return False
-        try:
-            with handling(CallRefused):
-                return bool(ShardClient(self._client, shard).call("eth_getCode", address, "latest") == "0x")
-        except CallRefused:
-            return False
 
     def _check_shards(self) -> None:
         check_shards(self._client, {"--shard": self._request.shard, "--to-shard": self._request.to_shard})

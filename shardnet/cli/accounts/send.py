@@ -12,6 +12,7 @@ from click.decorators import FC
 
 from primitives.dev_accounts import GRANT_WEI
 from shardnet.cli.abi_loading import read_abis, with_verified
+from shardnet.cli.accounts.recipients import checked_request
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
@@ -70,6 +71,7 @@ class DataType(click.ParamType[bytes]):
 @click.option("--refund-to", type=ADDRESS, help="Address that gets refunds of a call on another shard.  [default: the sender]")
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
 @click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
+@click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although the coins may then be lost.")
 @click.option("--dry-run", is_flag=True, help="Send nothing. Show the outcome of each call and callback, and the gas that it needs.")
 @click.option("--trace", is_flag=True, help="Wait for all messages, refunds, callbacks and jobs, then print the call tree.")
 @full_option
@@ -94,6 +96,7 @@ def send(
     refund_to: str | None,
     callback_gas: int | None,
     nonce: int | None,
+    allow_loss: bool,
     dry_run: bool,
     trace: bool,
     full: bool,
@@ -110,6 +113,10 @@ def send(
 
     FUNCTION is a name in the project's artifacts or the verified contract, such as buy, or a signature, such as 'buy(uint256)'. ARGS are
     values such as 42, -1, 1.5ether, true, 0xabcd, '[1,2]' or '(1,"text")'. An address may be the number of a test account.
+
+    Coins for a contract on another shard travel as a call that runs its receive function, and are refunded if that reverts. The command
+    refuses to pay a contract that rejects coins or that exists only on the sender's shard, and to send call data to an address without
+    code. With --allow-loss it sends anyway, and a transfer to another shard then runs no code.
 
     To call a contract on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 
@@ -135,7 +142,7 @@ def send(
     client = open_client(data_dir, node, rpc)
     abis = cache(lambda: with_verified(artifacts(), client))
     if words:
-        contract = Target(to, target, "--shard" if to_shard is None else "--to-shard", "pending")
+        contract = Target(to, target, "--shard" if to_shard is None else "--to-shard", "pending", may_lack_code=allow_loss)
         data = _call_data(client, contract, words, value, abis(), may_read=dry_run or target != shard)
         call = call and replace(call, data=data)
     if call is not None and finds_gas:
@@ -143,6 +150,8 @@ def send(
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
     decodes_example = not as_json and (trace or dry_run or is_by_name(words))
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
+    if not allow_loss:
+        request = checked_request(client, request, output_abis)
     if dry_run:
         return _dry_run(client, request, timeout, form, output_abis())
     if trace:

@@ -83,6 +83,7 @@ class Target:
     option: str
     """The option that selects the shard, for messages."""
     block: str
+    may_lack_code: bool = False
 
     def owners(self, client: Client, abis: Abis) -> Owners:
         """Return the contract at the address and its implementations. Raise UserError if there is no code, or no such shard or block."""
@@ -97,7 +98,7 @@ class Target:
                 raise UserError(f"shard {self.shard} has no such block: give --block a number up to {newest}") from None
             raise
         finder = ContractFinder(rpc, abis, self.block)
-        if finder.code(self.address) == b"":
+        if finder.code(self.address) == b"" and not self.may_lack_code:
             raise UserError(self._explain_no_code(client, count))
         owners = list(map(finder.contract, finder.addresses(self.address)))
         # A Safe passes other functions to a fallback handler, which counts as an unknown last implementation.

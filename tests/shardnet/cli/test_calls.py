@@ -95,13 +95,9 @@ def test_call_to_an_account_without_code_warns_that_nothing_ran() -> None:
     transaction = life("0x2", "0x1", DELIVERED)
     transaction["receipts"][0]["delivery"]["noCode"] = True
     fake = calling({HASH: transaction})
-    fake.answers["eth_getCode"] = lambda address, block: "0x"
     steps = list(TransactionTracker(fake, call(), 60.0).steps())
-    receiver, caller = to_checksum_address(TO), to_checksum_address(ME)
-    assert steps[0].sentence == f"warning: no code at {receiver} on shard 1, so the call runs nothing"
-    told = f"the call ran nothing (no code at {caller}) on shard 1 in block 6, 21000 gas for 0.000021 coins: {DELIVERED}"
-    assert (steps[5].name, steps[5].sentence) == ("called", told)
-    assert [path for method, _, path in fake.asked if method == "eth_getCode"] == ["/shard/1"]
+    told = f"the call ran nothing (no code at {to_checksum_address(ME)}) on shard 1 in block 6, 21000 gas for 0.000021 coins: {DELIVERED}"
+    assert (steps[4].name, steps[4].sentence) == ("called", told)
 
 
 def test_failed_call_is_tracked_until_its_refund_arrives() -> None:

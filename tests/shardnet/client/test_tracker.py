@@ -90,15 +90,6 @@ def test_tracking_stops_at_the_requested_stage(wait: str) -> None:
     assert (advice.name, advice.sentence) == (ADVICE, "not delivered on shard 1 yet; --wait finalized follows a message to its end")
 
 
-def test_call_to_an_account_without_code_warns_before_sending() -> None:
-    fake = client(eth_getCode=lambda *a: "0x")
-    assert names(fake, wanted(wait="included")) == ["sent", "included"]
-    advice, *others = TransactionTracker(fake, wanted(data=b"\x01", wait="included"), HANG_TIMEOUT_SECONDS).steps()
-    assert advice.sentence == f"warning: no code at {TEST_ACCOUNTS[1].address} on shard 0, so the call runs nothing"
-    assert [step.name for step in others] == ["sent", "included"]
-    assert names(fake, wanted(to="0x" + "00" * 19 + "04", data=b"\x01", wait="included")) == ["sent", "included"]
-
-
 def test_cross_shard_transfer_reports_each_step_in_order() -> None:
     def crosslinked(**steps: Any) -> dict[str, Any]:
         return results.transaction(results.message(crosslink=results.crosslink(9), **steps))

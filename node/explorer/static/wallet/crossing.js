@@ -24,7 +24,7 @@ async function requireTwin(rpc, token, toShard) {
 }
 
 /** Return the higher of a quote at the newest block and in the next one, because a wallet may simulate either. Return null for none. */
-async function quoteOf(rpc, shard, to, data) {
+export async function quoteOf(rpc, shard, to, data) {
   const [latest, pending] = await Promise.all(["latest", "pending"].map((block) => readNumberAt(rpc, shard, to, data, block)));
   return pending === null || latest > pending ? latest : pending;
 }

@@ -5,12 +5,16 @@ import { OUTBOX } from "../lib/decode.js";
 import { coins, inCoins, tokenAmount, visible } from "../lib/format.js";
 import { CallRefused, isUnanswered } from "../lib/rpc.js";
 import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
-import { crossingFee } from "./crossing.js";
+import { crossingFee, quoteOf } from "./crossing.js";
 import { addressOf, Invalid, recipientOf, unitsOf } from "./inputs.js";
 
 export const COIN_DECIMALS = 18;
+/** The gas limit of the call that pays a contract on another shard. */
+const RECEIVE_GAS = 200_000;
+/** The offset and the length of the empty `bytes` that follow five other arguments. */
+const NO_DATA = [6 * 32, 0];
 /**
- * A token's fee is attached at this multiple of its quote, because the base fee may rise while the user confirms. The excess comes back.
+ * A message's fee is attached at this multiple of its quote, because the base fee may rise while the user confirms. The excess comes back.
  * The margin also makes the estimate cover that repayment, which an exact fee needs as soon as the base fee falls.
  */
 const FEE_MARGIN_FACTOR = 2n;
@@ -36,11 +40,16 @@ async function tokenOf(rpc, shard, text) {
   return token;
 }
 
-/** Return the call of a transfer. `fee` is the wei that a token's message takes. */
-function callOf({ shard, toShard, from, to, units, token, fee }) {
+/** Return the call of a transfer. `fee` is the wei that its message takes. */
+function callOf({ shard, toShard, from, to, units, token, fee, paysContract }) {
   if (token && shard === toShard) return { from, to: token.address, value: "0x0", data: callData("transfer(address,uint256)", to, units) };
   if (token) return { from, to: token.address, value: hex(fee), data: callData("sendTo(uint32,address,uint256)", toShard, to, units) };
   if (shard === toShard) return { from, to, value: hex(units) };
+  if (paysContract) {
+    // Unlike a plain transfer, a call without data runs the contract's `receive`, and is refunded if that reverts.
+    const data = callData("send(uint32,address,uint256,uint64,address,bytes)", toShard, to, units, RECEIVE_GAS, from, ...NO_DATA);
+    return { from, to: OUTBOX, value: hex(units + fee), data };
+  }
   return { from, to: OUTBOX, value: hex(units), data: callData("transfer(uint32,address)", toShard, to) };
 }
 
@@ -64,16 +73,31 @@ async function gasOf(rpc, transfer) {
   return { gas, cost: OFFER_FACTOR * gas * BigInt(price) };
 }
 
-/** Return a sentence if a crossing may leave the amount where nobody can reach it, or else null. No estimate can tell that. */
-async function warningOf(rpc, { shard, toShard, to, token }) {
-  if (shard === toShard) return null;
+/** Return whether a cross-shard transfer goes to a contract. Throw `Invalid` if that contract exists only on the source. */
+async function isForContract(rpc, shard, toShard, to) {
   const codes = await Promise.all([shard, toShard].map((each) => rpc.shard(each, "eth_getCode", to, "latest")));
   const [isContractHere, isContractThere] = codes.map((code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX));
-  if (isContractHere && !isContractThere)
-    return `The recipient is a contract on shard ${shard}, but not on shard ${toShard}, so the amount may be lost.`;
-  return isContractThere && !token
-    ? "The recipient is a contract, and a cross-shard coin transfer does not run its code, so the coins may be lost."
-    : null;
+  if (isContractHere && !isContractThere) {
+    throw new Invalid("recipient", `The recipient is a contract on shard ${shard}, but not on shard ${toShard}, so deploy it there first.`);
+  }
+  return isContractThere;
+}
+
+/** Throw `Invalid` if a simulation shows that a contract rejects its coins. A node that lacks one of the shards cannot tell. */
+async function requireAcceptance(rpc, transfer) {
+  const { messages } = await rpc.shard(transfer.shard, "shard_simulateTransaction", callOf(transfer));
+  const delivery = messages[0]?.delivery;
+  if (!delivery || delivery.status === "0x1") return;
+  if (delivery.gasNeeded) throw new Invalid("recipient", "This contract needs more gas than the form gives, so pay it with shardnet send.");
+  throw new Invalid("recipient", `This contract rejects coins on shard ${transfer.toShard}, so call one of its functions instead.`);
+}
+
+/** Return the wei to attach for a transfer's message. */
+async function feeOf(rpc, { shard, toShard, token, paysContract }) {
+  if (token && shard !== toShard) return FEE_MARGIN_FACTOR * (await crossingFee(rpc, token, toShard));
+  if (!paysContract) return 0n;
+  // Without a quote, the estimate fails and gives the reason.
+  return FEE_MARGIN_FACTOR * ((await quoteOf(rpc, shard, OUTBOX, callData("quote(uint32,uint64)", toShard, RECEIVE_GAS))) ?? 0n);
 }
 
 function lackOfCoins({ network }, shard, balance, field) {
@@ -90,11 +114,12 @@ async function prepare({ rpc }, { shard, toShard, from, tokenText, recipientText
   const to = recipientOf(recipientText, from, token?.address);
   const balance = BigInt(await rpc.shard(shard, "eth_getBalance", from, "latest"));
   const holds = token ? ((await readNumber(rpc, shard, token.address, "balanceOf(address)", from)) ?? 0n) : balance;
-  return { shard, toShard, from, to, token, balance, holds };
+  const paysContract = shard !== toShard && (await isForContract(rpc, shard, toShard, to)) && !token;
+  return { shard, toShard, from, to, token, paysContract, balance, holds };
 }
 
 /**
- * Return a transfer with its `call`, any `warning`, and its highest `cost` in wei besides the amount. Throw `Invalid` if it cannot succeed.
+ * Return a transfer with its `call`, and its highest `cost` in wei besides the amount. Throw `Invalid` if it cannot succeed.
  * `input` has the `shard`, `toShard` and sender (`from`), and the texts of the form. `tokenText` is null for coins.
  */
 export async function planTransfer(app, input) {
@@ -114,21 +139,25 @@ export async function planTransfer(app, input) {
       : `You have none of this token on shard ${shard}, so choose another shard.`;
     throw new Invalid("amount", sentence);
   }
-  const fee = token && shard !== toShard ? FEE_MARGIN_FACTOR * (await crossingFee(app.rpc, token, toShard)) : 0n;
+  const fee = await feeOf(app.rpc, parts);
   if (fee > balance) throw lackOfCoins(app, shard, balance, null);
+  const tooMuch = new Invalid("amount", "This leaves too few coins for the fee, so send less or press Max.");
+  if (!token && units + fee > balance) throw tooMuch;
   const transfer = { ...parts, units, fee };
   const { gas, cost } = await gasOf(app.rpc, transfer);
   if (token && fee + cost > balance) throw lackOfCoins(app, shard, balance, null);
-  if (!token && units + cost > balance) throw new Invalid("amount", "This leaves too few coins for the fee, so send less or press Max.");
-  const warning = await warningOf(app.rpc, transfer);
-  return { ...transfer, warning, cost: fee + cost, call: { ...callOf(transfer), gas: hex(gas) } };
+  if (!token && units + fee + cost > balance) throw tooMuch;
+  if (transfer.paysContract) await requireAcceptance(app.rpc, transfer);
+  return { ...transfer, cost: fee + cost, call: { ...callOf(transfer), gas: hex(gas) } };
 }
 
 /** Return the largest amount that can be sent, as the text for the form. */
 export async function largestAmount(app, input) {
   const { balance, holds, ...parts } = await prepare(app, input);
   if (parts.token) return tokenAmount(holds, parts.token.decimals).replaceAll(",", "");
-  const reserve = balance && RESERVE_FACTOR * (await gasOf(app.rpc, { ...parts, units: 1n })).cost;
+  const fee = await feeOf(app.rpc, parts);
+  if (balance <= fee) throw lackOfCoins(app, parts.shard, balance, null);
+  const reserve = RESERVE_FACTOR * (fee + (await gasOf(app.rpc, { ...parts, units: 1n, fee })).cost);
   if (balance <= reserve) throw lackOfCoins(app, parts.shard, balance, null);
   return coins(balance - reserve).replaceAll(",", "");
 }

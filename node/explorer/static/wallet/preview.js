@@ -15,7 +15,7 @@ export const quantityOf = ({ units, token }) =>
 
 /** Render a result of `planTransfer`. With `needsConfirmation`, ask the user to send it again. */
 export function previewOf(plan, needsConfirmation = false) {
-  const { to, from, toShard, cost, fee, warning } = plan;
+  const { to, from, toShard, cost, fee } = plan;
   const receiver = [to === from ? "Your account" : addressLink(to), " on ", chainName(toShard, false)];
   const refund =
     fee > 0n && h("small", { class: "origin" }, `${coins(fee, FEE_DIGITS)} of this is the message fee. Any unused part is refunded.`);
@@ -24,12 +24,11 @@ export function previewOf(plan, needsConfirmation = false) {
     ["Receives", quantityOf(plan)],
     ["Fee", [`up to ${inCoins(cost, FEE_DIGITS)}`, refund]],
   ]);
-  const caution = [warning, needsConfirmation && "Nothing was sent yet: check these details, and send again to confirm."].filter(Boolean);
-  return h("div", { class: "stack" }, details, caution.length > 0 && h("p", { class: "notice" }, caution.join(" ")));
+  const caution = needsConfirmation && h("p", { class: "notice" }, "Nothing was sent yet: check these details, and send again to confirm.");
+  return h("div", { class: "stack" }, details, caution);
 }
 
 /** Whether a plan has something that `shown`, the last preview of the same input or null, did not tell. A token can change at any time. */
 export function isSurprising(plan, shown) {
-  if (plan.warning && plan.warning !== shown?.warning) return true;
   return Boolean(shown) && (plan.units !== shown.units || plan.cost > COST_GROWTH_FACTOR_MAX * shown.cost);
 }

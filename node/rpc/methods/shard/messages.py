@@ -18,7 +18,7 @@ from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.shard.message_status import complete_status, message_status, time_of
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from node.rpc.render import moment
-from node.rpc.shard_reads import view
+from node.rpc.shard_reads import read_code, view
 from primitives.api.forms import Quantity
 from primitives.api.message_status import CrossShardTransaction
 from primitives.api.messages import CrossShardMessage, MessageContent, PendingMessage, PendingMessages, UnsignedCall, UnsignedTransfer
@@ -27,6 +27,7 @@ from primitives.prices import OSAKA_PRICES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
+from shard.engine.state.account import is_delegation
 from shard.prices import FEE_FACTOR
 from shard.system import call_with_callback
 from shard.transactions import read_transaction
@@ -37,6 +38,8 @@ FEE_MARGIN_PERCENT = 25
 """Safety margin added to a cross-shard message's fee, in case the base fee rises before the message is sent. Any excess is refunded."""
 PEER_QUOTE_TIMEOUT_SECONDS = 1.0
 """Time for which `shard_buildCall` waits for a peer's quote. The call works without it."""
+RECEIVE_GAS = 200_000
+"""Gas limit of the call with which `shard_buildTransfer` pays a contract."""
 _DATA_BYTE_GAS = OSAKA_PRICES.floor_nonzero_byte
 
 
@@ -197,13 +200,31 @@ def _outbox_transaction(context: Context, source: int, payload: bytes, amount: i
     return UnsignedTransfer(chain_id=Quantity(chain_id), to=data(OUTBOX), data=data(payload), value=Quantity(value), fee=Quantity(fee))
 
 
-@network_method("shard_buildTransfer(source, destination, to, amount) -> object")
+async def _is_contract(context: Context, shard: int, address: bytes) -> bool:
+    """Return whether an address has code of its own. An EIP-7702 account has none, and its key can spend on every shard."""
+    code = await read_code(context, shard, address)
+    return bool(code) and not is_delegation(code)
+
+
+@network_method("shard_buildTransfer(source, destination, to, amount, refundTo?) -> object")
 async def build_transfer(context: Context, arguments: list[object]) -> UnsignedTransfer:
     """Unsigned transaction that sends coins to another shard."""
     source, destination = _channel(context, arguments)
     to = parse_address(arguments[2], "argument 2")
     amount = parse_quantity(arguments[3], "argument 3")
+    refund_to = None if arguments[4] is None else parse_address(arguments[4], "argument 4")
     await _stored_base_fee(context, source, destination)
+    if await _is_contract(context, destination, to):
+        if refund_to is None:
+            problem = f"the recipient is a contract on shard {destination}, and may reject the coins"
+            raise invalid_params(f"missing argument 4: {problem}: pass the address that gets the refund")
+        # A call without data runs the contract's `receive`, and is refunded if that reverts.
+        gas = min(RECEIVE_GAS, context.backend.genesis.parameters.receipt_gas_max)
+        call = await build_call(context, [*arguments[:4], "0x", hex(gas), data(refund_to), None])
+        return UnsignedTransfer(chain_id=call.chain_id, to=call.to, data=call.data, value=call.value, fee=call.fee)
+    if await _is_contract(context, source, to):
+        problem = f"the recipient is a contract on shard {source}, but not on shard {destination}"
+        raise invalid_params(f"invalid argument 2: {problem}: deploy it there first, or call Outbox.transfer to send anyway")
     return _outbox_transaction(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount, fee=0)
 
 

@@ -1,7 +1,6 @@
 """The transfer form stays truthful if a node, a wallet or a token misbehaves."""
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -12,7 +11,6 @@ from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.samples import WALLET
 from tests.e2e.explorer.sending import CHAIN_IDS
 from tests.e2e.explorer.wallet.form import BUTTON, NEWEST, STATUS, fill_form, press_send, refusal, send_form, text_of, wait_in
-from tests.e2e.explorer.wallet.looks import check_looks
 
 REFUSE = """((method, code) => {
   const send = window.fetch;
@@ -123,17 +121,24 @@ def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: N
     assert text_of(page, ".transfers").count("Arrived") == 1
 
 
-@pytest.mark.parametrize(("shard", "words"), [(0, "a contract on shard 0, but not on shard 1"), (1, "does not run its code")])
-def test_crossing_to_a_contract_is_sent_only_after_a_warning(page: Page, network: Network, tmp_path: Path, shard: int, words: str) -> None:
+@pytest.mark.parametrize(
+    ("shard", "code", "words"), [(0, "0x00", "a contract on shard 0, but not on shard 1"), (1, "0x5f5ffd", "rejects coins on shard 1")]
+)
+def test_coins_that_a_contract_would_lose_are_not_sent(page: Page, network: Network, shard: int, code: str, words: str) -> None:
     receiver = new_account().address
-    network.shards[shard].rpc("anvil_setCode", receiver, "0x00")
-    fill_form(page, "", recipient=receiver)
-    page.evaluate("document.querySelector('#transfer-amount').value = '5', document.querySelector('#transfer').requestSubmit()")
-    wait_in(page, STATUS, words, "Nothing was sent yet")
+    network.shards[shard].rpc("anvil_setCode", receiver, code)
+    fill_form(page, "5", recipient=receiver)
+    assert words in refusal(page)
     assert network.shards[0].rpc("eth_getTransactionCount", network.accounts[0], "pending") == "0x0"
-    check_looks(page, tmp_path / "warning")
+
+
+def test_coins_for_a_contract_on_another_shard_run_its_code(page: Page, network: Network) -> None:
+    receiver = new_account().address
+    network.shards[1].rpc("anvil_setCode", receiver, "0x345f55")  # It stores the value of the call.
+    fill_form(page, "5", recipient=receiver)
     send_form(page)
     wait_in(page, NEWEST, "Arrived")
+    assert int(network.shards[1].rpc("eth_getStorageAt", receiver, "0x0", "latest"), 16) == 5 * COIN
 
 
 def test_token_that_changes_after_the_preview_needs_another_click(page: Page, network: Network) -> None:

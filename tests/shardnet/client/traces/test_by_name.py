@@ -111,10 +111,6 @@ def test_trace_waits_for_the_beacon_chain(network: Network, command: Command) ->
     assert (len(waiter.pending), waiter.failed) == (0, 0)
 
 
-def test_call_data_for_address_zero_gets_a_warning(command: Command) -> None:
-    assert "so the call runs nothing" in command(*SEND, "0x" + "00" * 20, "--data", "0x12345678")[1]
-
-
 def test_waiter_keeps_a_message_that_is_in_flight(network: Network) -> None:
     network.client.call("dev_setAutomine", False)
     try:

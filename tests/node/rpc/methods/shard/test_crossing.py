@@ -20,7 +20,7 @@ from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
 from shard.system import sent_log
 from shard.transactions import decode_transaction
 from shard.views import LogView, OutgoingReceipt, big
-from tests.node.rpc.fake import ALICE, BASE_FEE, CHAIN_ID, DYNAMIC, FORM, GENESIS, GENESIS_TIME, RECEIPT, RECEIPT_ID, Client, sign
+from tests.node.rpc.fake import ALICE, BASE_FEE, CHAIN_ID, CONTRACT, DYNAMIC, FORM, GENESIS, GENESIS_TIME, RECEIPT, RECEIPT_ID, Client, sign
 
 TRANSACTION = b"\x55" * 32
 REFUND = CrossShardReceipt(0, 1, 9, ReceiptKind.CREDIT, bytes(OUTBOX), RECEIPT.sender, 800, 0, 0, bytes(20), b"")
@@ -231,6 +231,28 @@ async def test_build_transfer_returns_an_outbox_transaction(client):
         "fee": "0x0",
         "data": "0x" + OUTBOX_CONTRACT.encode_call("transfer", 1, TO).hex(),
     }
+
+
+async def test_build_transfer_pays_a_contract_with_a_call_that_can_be_refunded(client):
+    transfer = ("0x0", "0x1", "0x" + CONTRACT.hex(), "0x64")
+    call = await client.result("shard_buildCall", *transfer, "0x", hex(200_000), TO)
+    del call["quote"]
+    assert await client.result("shard_buildTransfer", *transfer, TO) == call
+    assert "pass the address that gets the refund" in (await client.error("shard_buildTransfer", *transfer))[1]
+
+
+@pytest.mark.parametrize(
+    ("code", "words"), [("0x", "a contract on shard 0, but not on shard 1"), ("0x00", "gets the refund"), (7, "invalid code")]
+)
+async def test_build_transfer_reads_the_recipients_code_from_a_peer(client, code, words):
+    class Peer:
+        async def call(self, shard, name, calls, *, is_pruned_here=False):
+            assert (shard, name) == (1, "eth_getCode")
+            return [msgspec.Raw(msgspec.json.encode(code))]
+
+    client.node.shards[1] = None
+    client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer())
+    assert words in (await client.error("shard_buildTransfer", "0x0", "0x1", "0x" + CONTRACT.hex(), "0x64"))[1]
 
 
 @pytest.mark.parametrize("is_hosted", [True, False])

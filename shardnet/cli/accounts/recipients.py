@@ -1,0 +1,94 @@
+"""Checks a recipient before coins or call data are sent to it (docs/guide/calling.md#checks-before-sending).
+
+A cross-shard transfer runs no code, so a contract cannot reject it, and may be unable to spend the coins. A contract is therefore paid by
+a call without data, which runs its `receive` and is refunded if that reverts. An EIP-7702 account counts as an EOA for payments, because
+its key can spend on every shard.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from primitives.errors import UserError
+from primitives.support.texts import printable
+from shardnet.client.abis import Abis
+from shardnet.client.abis.proxies import error_owners, is_precompile
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.calls import address_of
+from shardnet.client.format import with_checksum
+from shardnet.client.outbox import Call
+from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
+from shardnet.client.traces.calls import describe_failure, from_hex
+from shardnet.client.tracker import TransactionRequest, TransactionTracker
+
+RECEIVE_GAS = 200_000
+"""Gas limit of the call that pays a contract, unless a simulation shows that it needs more."""
+GAS_MARGIN_FACTOR = 2
+"""The call gets at least this multiple of the simulated gas, because the contract's state can change before the delivery."""
+_DELEGATION_PREFIX = "0xef0100"
+_OVERRIDE = "or add --allow-loss to send anyway"
+
+
+def checked_request(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:
+    """Return the request to send: a cross-shard transfer to a contract becomes a call. Raise UserError if the recipient is unsafe."""
+    is_local = request.shard == request.to_shard
+    if is_local and not request.data:
+        return request
+    check_shards(client, {"--shard": request.shard, "--to-shard": request.to_shard})
+    code = _read_code(client, request.to, request.to_shard)
+    if request.data:
+        _require_code(client, request.to, request.to_shard, code)
+    elif code == "0x":
+        _require_no_contract_on_source(client, request)
+    elif request.call is None and _is_contract(code):
+        return _as_call(client, request, abis)
+    return request
+
+
+def _read_code(client: Client, address: str, shard: int) -> str:
+    """Return an address's code in hexadecimal. A deployment that is still in the mempool counts."""
+    try:
+        return str(ShardClient(client, shard).call("eth_getCode", address, "pending"))
+    except CallRefused as error:
+        problem = f"cannot check the recipient on shard {shard}, nothing was sent ({error.message})"
+        raise UserError(f"{problem}: try again or use another node, {_OVERRIDE}") from error
+
+
+def _is_contract(code: str) -> bool:
+    return code != "0x" and not code.startswith(_DELEGATION_PREFIX)
+
+
+def _require_code(client: Client, address: str, shard: int, code: str) -> None:
+    """Raise UserError if a call to `address`, which has `code`, would run nothing."""
+    if code.startswith(_DELEGATION_PREFIX):
+        code = _read_code(client, "0x" + code.removeprefix(_DELEGATION_PREFIX), shard)
+    if code == "0x" and not is_precompile(address):
+        problem = f"{with_checksum(address)} has no code on shard {shard}, so the call would run nothing"
+        raise UserError(f"{problem}, nothing was sent: check the address and the shard, {_OVERRIDE}")
+
+
+def _require_no_contract_on_source(client: Client, request: TransactionRequest) -> None:
+    if _is_contract(_read_code(client, request.to, request.shard)):
+        problem = f"{with_checksum(request.to)} is a contract on shard {request.shard}, but has no code on shard {request.to_shard}"
+        raise UserError(f"{problem}, nothing was sent: deploy it there first, {_OVERRIDE}")
+
+
+def _as_call(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:
+    """Return a transfer to a contract as a call without data. Raise UserError if a simulation shows that the contract rejects it."""
+    assert request.key is not None, "the faucet pays within a shard"
+    gas_max = int(get_parameters(client).receipt_gas_max)
+    call = Call(min(RECEIVE_GAS, gas_max), address_of(request.key).lower(), b"")
+    _, simulation = TransactionTracker(client, replace(request, call=call), 0).simulate()
+    delivery = simulation.messages[0].delivery if simulation.messages else None
+    if delivery is None:
+        # A node that lacks one of the shards cannot tell. If the contract rejects the coins, they are refunded.
+        return replace(request, call=replace(call, gas=gas_max))
+    if delivery.gas_needed is None:
+        output = from_hex(delivery.output)
+        owners = error_owners(ShardClient(client, request.to_shard), abis(), request.to, "latest", output)
+        reason = printable(describe_failure(abis(), delivery.error or "failed", output, owners))
+        problem = f"the contract {with_checksum(request.to)} on shard {request.to_shard} rejects this transfer, nothing was sent ({reason})"
+        raise UserError(f"{problem}: specify the function to call, or add --allow-loss to pay it without running its code")
+    gas = max(call.gas, GAS_MARGIN_FACTOR * int(delivery.gas_needed))
+    return replace(request, call=replace(call, gas=min(gas, gas_max)))
