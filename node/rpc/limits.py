@@ -181,7 +181,7 @@ SIMULATED_BLOCKS_MAX = 256
 """Maximum blocks per eth_simulateV1 call, including the empty blocks that fill gaps; more get -38026."""
 SIMULATED_CALLS_MAX = 1000
 """Maximum calls per eth_simulateV1 request, over all blocks; more get -38026."""
-SIMULATED_MESSAGES_MAX = 64
+SIMULATED_MESSAGES_MAX = 1024
 """Maximum number of messages that shard_simulateTransaction lists and delivers. Its result is then marked as incomplete."""
 SIMULATED_BYTES_MAX = 4 * 1024 * 1024
 """shard_simulateTransaction skips further messages once the output and log data of its deliveries exceed this size."""

@@ -15,7 +15,7 @@ class Simulation(Record):
     transaction: SimulatedExecution
     """The transaction itself."""
     messages: list[SimulatedMessage]
-    """Up to 64 messages, including refunds and results, in the order in which they were sent."""
+    """Up to 1,024 messages, including refunds and results, in the order in which they were sent."""
     complete: bool
     """Whether every message was simulated. It is false if any was skipped, or omitted from `messages`."""
 

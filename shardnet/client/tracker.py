@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any, TypeVar
 
 from primitives.api.message_simulation import Simulation
@@ -14,7 +16,7 @@ from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
-from shardnet.client.api.messages import get_messages, simulate_transaction
+from shardnet.client.api.messages import get_each_message, get_messages, simulate_transaction
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -50,6 +52,8 @@ from shardnet.client.traces.waiting import job_problems
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
+WARNINGS_MAX = 64
+"""Maximum number of warnings about the messages of one transaction."""
 
 Value = TypeVar("Value")
 
@@ -201,16 +205,18 @@ class TransactionTracker:
         if not request.follows_messages:
             return
         is_direct = request.shard != request.to_shard
-        if not is_direct and (request.through is not None or not any(map(sent_id, receipt.get("logs", ())))):
+        ids = list(filter(None, map(sent_id, receipt.get("logs", ()))))
+        if not is_direct and (request.through is not None or not ids):
             yield from self._report_jobs(request.shard, receipt)
             return
-        try:
-            with handling(CallRefused):
-                messages = get_messages(self._client, transaction_hash)
-        except CallRefused:
-            messages = []
-        for message in messages:
-            yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(self._client, message, self._abis))
+        messages: list[MessageStatus] = []
+        with suppress(CallRefused), handling(CallRefused):
+            messages += get_messages(self._client, transaction_hash)
+            messages += get_each_message(self._client, ids[len(messages) :])
+        problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
+        yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
+        if next(problems, None) is not None:
+            yield Step(ADVICE, "warning: further messages also failed or ran nothing")
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
         if held is not None:

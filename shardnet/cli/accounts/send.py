@@ -11,6 +11,7 @@ import click
 from click.decorators import FC
 
 from primitives.dev_accounts import GRANT_WEI
+from primitives.errors import UserError
 from shardnet.cli.abi_loading import read_abis, with_verified
 from shardnet.cli.accounts.recipients import checked_request
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
@@ -124,7 +125,7 @@ def send(
     On networks with version 1 of the rules, the contract keeps that extra fee.
 
     With --dry-run, a call may omit --gas, and then gets the most that the network allows. With --dry-run or --trace, the exit code is 1
-    if any part fails.
+    if any part fails. It is also 1 if a dry run cannot simulate every message.
     """
     form = TreeFormat(as_json, full, fold_inbox)
     if (full or fold_inbox) and not (trace or dry_run):
@@ -191,13 +192,17 @@ def _call_data(client: Client, contract: Target, words: Sequence[str], value: in
 
 
 def _dry_run(client: Client, request: TransactionRequest, timeout: float, form: TreeFormat, abis: Abis) -> int:
-    """Print the call tree of a simulation, and return the exit code."""
+    """Print the call tree of a simulation, and return the exit code. Raise UserError if the outcome is unknown."""
     simulated, result = TransactionTracker(client, request, timeout).simulate()
     tree = simulation_tree(client, abis, request.shard, simulated, result)
     print_tree(tree, form)
     print_advice(tree)
     click.echo("dry run: nothing was sent", err=True)
-    return int(has_failure(result, tree))
+    if has_failure(result, tree):
+        return 1
+    if not result.complete:
+        raise UserError("not every message was simulated, so the transaction may still fail: the tree shows what is missing")
+    return 0
 
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:

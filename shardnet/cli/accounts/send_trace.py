@@ -15,6 +15,7 @@ from shardnet.cli.options import print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.abis import Abis
 from shardnet.client.advice import error_advice
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
 from shardnet.client.sent.guard import waiting_until
@@ -32,6 +33,8 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
     deadline = time.monotonic() + timeout
     needs_finality = request.wait == "finalized"
     tracker = TransactionTracker(client, replace(request, follows_messages=False), timeout, lambda: abis)
+    failed_messages: list[str] = []
+    failed_jobs: list[str] = []
 
     def steps() -> Iterator[Step]:
         yield from tracker.steps()
@@ -53,8 +56,10 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
         if late := jobs.count("due") + len(waiter.unfinal):
             state = "run" if jobs.count("due") else "final"
             raise NotCompleted(f"{_count(late, 'job')} {_is(late)} not {state} after {timeout:g} s: run {again} later")
-        if failed := [_count(count, noun) for noun, count in (("message", waiter.failed), ("job", jobs.count(*FAILED))) if count]:
-            raise NotCompleted(f"the transaction succeeded, but {' and '.join(failed)} failed: the tree shows why")
+        failed_messages.extend(waiter.failed)
+        failed_jobs.extend(key.id for key, job in jobs.states.items() if job.state in FAILED)
+        if failed_messages or failed_jobs:
+            return
         # A held message may be the one that a job waits for.
         if (stuck := jobs.count("waiting", "blocked")) and not waiter.held:
             raise NotCompleted(f"the transaction succeeded, but {_count(stuck, 'job')} did not run: the tree shows the remedy")
@@ -73,10 +78,22 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
             tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
         _print(tree, form)
         print_token_advice(tree, client.place)
+        failure = failure or _failure_of(failed_messages, failed_jobs, tree, client.place)
         if failure is not None:
             print_advice(tree)
     if failure is not None:
         raise failure
+
+
+def _failure_of(messages: list[str], jobs: list[str], tree: Node, place: CommandTarget) -> NotCompleted | None:
+    """Return the error for the failed messages and jobs with these ids, or None if there are none. The tree may have left some out."""
+    counts = [_count(len(ids), noun) for noun, ids in (("message", messages), ("job", jobs)) if ids]
+    if not counts:
+        return None
+    shown = {node.fields.get("id") for node in tree.walk()}
+    hidden = next((id for id in (*messages, *jobs) if id not in shown), None)
+    advice = "the tree shows why" if hidden is None else f"the tree is incomplete, so run {place.command(f'trace {hidden}')}"
+    return NotCompleted(f"the transaction succeeded, but {' and '.join(counts)} failed: {advice}")
 
 
 def print_advice(tree: Node) -> None:

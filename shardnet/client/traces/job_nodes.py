@@ -20,7 +20,7 @@ from shardnet.client.sent.guard import handling
 from shardnet.client.traces.job_reader import Carrier, JobKey, JobReader, is_lost
 from shardnet.client.traces.tree import Json, Node, abbreviated, remark
 
-JOBS_MAX = 64
+JOBS_MAX = 1_024
 ATTEMPTS_MAX = 8
 """Maximum number of later attempts that are shown for one job. The newest are kept."""
 

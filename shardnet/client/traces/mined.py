@@ -23,7 +23,7 @@ from shardnet.client.traces.tree import OUTBOX, Json, Node, held_advice, message
 
 ANCESTORS_MAX = 16
 """Maximum number of messages that are followed backwards from the given hash."""
-MESSAGES_MAX = 64
+MESSAGES_MAX = 1_024
 LINES_MAX = 2_000
 """Maximum number of inner calls and events in a tree."""
 DEPTH_MAX = 100

@@ -78,4 +78,14 @@ def message_node(message: CrossShardMessage, state: str, where: str) -> Node:
         text += f", refunds {show_coins(message.amount)} coins to {abbreviated(message.refund_to)}"
     elif kind in ("transfer", "refund"):
         text += f", {show_coins(message.amount)} coins for {abbreviated(message.to)}"
+    if kind == "transfer" and _is_from_alias(message):
+        text += " from its alias"
     return Node(text, fields)
+
+
+def _is_from_alias(message: CrossShardMessage) -> bool:
+    """Return whether a message comes from its own recipient's alias, as the protocol's transfer of that alias's coins does."""
+    # Imported late: it loads SSZ, which would slow the start of every command that sends.
+    from primitives.receipts import alias_of
+
+    return message.sender == "0x" + alias_of(message.destination, bytes.fromhex(message.to[2:])).hex()

@@ -40,8 +40,8 @@ class MessageWaiter:
         """The ids of the messages that are neither delivered nor held."""
         self.held = 0
         """Number of messages that a development chain holds back. Only the user can release them."""
-        self.failed = 0
-        """Number of messages whose delivery failed."""
+        self.failed: list[str] = []
+        """The ids of the messages whose delivery failed."""
         self.unfinal: list[tuple[int, int]] = []
         """The shard and block of each later attempt of a job that must still become final."""
 
@@ -49,17 +49,17 @@ class MessageWaiter:
         """Poll until no message is pending and no job is due. The last poll starts after `time.monotonic()` has passed `deadline`."""
         while True:
             is_last = time.monotonic() > deadline
-            self._poll()
+            self.poll(CHECKS_PER_POLL_MAX)
             # A later message may still run a job, so jobs are checked last.
             is_complete = not self.pending and self._poll_jobs()
             if is_last or is_complete:
                 return
             time.sleep(POLL_SECONDS)
 
-    def _poll(self) -> None:
-        """Check up to `CHECKS_PER_POLL_MAX` pending messages, each once. Those that are still pending go to the end of the queue."""
+    def poll(self, checks_max: int) -> None:
+        """Check up to `checks_max` pending messages, each once. Those that are still pending go to the end of the queue."""
         unfinished = []
-        for _ in range(CHECKS_PER_POLL_MAX):
+        for _ in range(checks_max):
             if self.pending and not self._finish(name := self.pending.popleft()):
                 unfinished.append(name)
         self.pending.extend(unfinished)
@@ -95,7 +95,7 @@ class MessageWaiter:
         if shard == self._shard_count:
             result = None if message.beacon is None else message.beacon.result
             if result not in (None, "done"):
-                self.failed += 1
+                self.failed.append(name)
             return result is not None or message.state == "delivered"
         delivery = message.delivery
         if delivery is None or (self._needs_finality and not delivery.finalized):
@@ -105,7 +105,7 @@ class MessageWaiter:
             return False
         is_carrier = self._jobs is not None and self._jobs.note_message(message)
         if not delivery.has_succeeded and not is_carrier:
-            self.failed += 1
+            self.failed.append(name)
         # A job's attempt may have been seen before its message.
         if self._jobs is None or self._jobs.note_receipt(shard, receipt):
             self.pending.extend(_sent_by(receipt))
@@ -124,6 +124,7 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
     with suppress(CallRefused), handling(CallRefused):
         jobs.note_receipt(shard, receipt)
         waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
+        waiter.poll(len(waiter.pending))
         waiter.wait(0)
         jobs.check()
     return list(jobs.problems())

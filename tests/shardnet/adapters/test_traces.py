@@ -146,7 +146,7 @@ def test_the_wait_ends_with_the_jobs_present_state(network, name, states):
         jobs = JobWatch(client, Abis())
         waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
         waiter.wait(time.monotonic() + HANG_TIMEOUT_SECONDS)
-    assert ([each.state for each in jobs.states.values()], waiter.failed) == (states, 0)
+    assert ([each.state for each in jobs.states.values()], waiter.failed) == (states, [])
 
 
 def test_send_trace_does_not_wait_for_a_held_job(network, dispatch):

@@ -229,7 +229,7 @@ def test_send_rejects_conflicting_options(options: tuple[Any, ...], option: str,
 
 def test_refund_goes_to_the_sender_unless_a_refund_address_is_given(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[Any] = []
-    monkeypatch.setattr("shardnet.cli.accounts.send.open_client", lambda *arguments: None)
+    monkeypatch.setattr("shardnet.cli.accounts.send.open_client", lambda *arguments: client())
     monkeypatch.setattr("shardnet.cli.accounts.send.follow", lambda client, what, *rest: asked.append(what))
     for more in ((), ("--refund-to", 2)):
         assert run("send", "--from", 0, "--to", 1, "--to-shard", 1, "--gas", GAS, "--data", "0x0102", *more) == 0

@@ -108,7 +108,7 @@ def test_trace_waits_for_the_beacon_chain(network: Network, command: Command) ->
     waiter = MessageWaiter(network.client, shard.call("eth_getTransactionReceipt", name), needs_finality=False)
     assert len(waiter.pending) == 1
     waiter.wait(time.monotonic() + HANG_TIMEOUT_SECONDS)
-    assert (len(waiter.pending), waiter.failed) == (0, 0)
+    assert (len(waiter.pending), waiter.failed) == (0, [])
 
 
 def test_waiter_keeps_a_message_that_is_in_flight(network: Network) -> None:
@@ -123,7 +123,7 @@ def test_waiter_keeps_a_message_that_is_in_flight(network: Network) -> None:
         network.client.call("dev_setAutomine", True)
     network.client.call("dev_settle")
     waiter.wait(0)
-    assert (len(waiter.pending), waiter.held, waiter.failed) == (0, 0, 0)
+    assert (len(waiter.pending), waiter.held, waiter.failed) == (0, 0, [])
 
 
 def test_call_prints_values_in_full_and_takes_negative_numbers(network: Network, command: Command) -> None:

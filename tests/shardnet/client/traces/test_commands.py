@@ -5,16 +5,22 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from primitives.dev_accounts import COIN
+from primitives.receipts import alias_of
+from shardnet.client import tracker
 from shardnet.client.abis import Abis
+from shardnet.client.api.messages import simulate_transaction
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.client.traces import mined
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.traces.network import (
     COUNTER,
     FEE,
+    FLOOD,
     FORWARDER,
+    ME,
     NOBODY,
     REVERTER,
     SHOP,
@@ -226,3 +232,46 @@ def test_wait_finalized_leaves_the_messages_of_a_contract_to_trace_as_its_help_s
     told = " ".join(command("send", "--help").split())
     assert "With --to-shard, finalized also waits for the delivery" in told
     assert "To wait for the messages that a contract sends, add --trace." in told
+
+
+def flood(network: Network, sender: str, accepted: int) -> tuple[object, ...]:
+    """Return the command with which `sender` repeats a call to a contract that reverts once it has accepted that many calls."""
+    network.shards[1].call("dev_setCode", NOBODY, f"0x5f548060{accepted:02x}11600c575f5ffd5b6001015f5500")
+    return ("send", "--from", 0, "--to", sender, "--value", 1, "--data", message(NOBODY, 60_000).hex())
+
+
+@pytest.mark.parametrize(("options", "code"), [((), 0), (("--trace",), 1)])
+def test_failure_of_the_66th_message_is_shown(network: Network, command, options: tuple[str, ...], code: int) -> None:
+    assert command(*flood(network, FLOOD, 65), *options, code=code).count("reverted without a reason") == 1
+
+
+def test_dry_run_fails_if_the_66th_message_does(network: Network, command) -> None:
+    text = command(*flood(network, FLOOD, 65), "--dry-run", code=1)
+    # A slow machine reaches the simulation's time limit first.
+    assert "reverted without a reason" in text or "reached its limit of time" in text
+
+
+def test_warnings_about_messages_are_limited(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tracker, "WARNINGS_MAX", 1)
+    text = command(*flood(network, TWICE, 0))
+    assert (text.count("the call failed"), "further messages also failed" in text) == (1, True)
+
+
+def test_incomplete_dry_run_is_no_success(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tracker, "simulate_transaction", lambda rpc, call: replace(simulate_transaction(rpc, call), complete=False))
+    assert "not every message was simulated" in command(*flood(network, TWICE, 2), "--dry-run", code=1)
+
+
+def test_failure_that_the_tree_leaves_out_gets_its_own_command(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(mined, "MESSAGES_MAX", 1)
+    text = command(*flood(network, TWICE, 1), "--trace", code=1)
+    hidden = text.partition("a message failed: the tree is incomplete, so run ")[2].partition(" trace ")[2][:66]
+    assert ("reverted" in text, "reverted" in command("trace", hidden)) == (False, True)
+
+
+def test_coins_of_an_alias_are_shown_as_a_transfer_to_its_owner(network: Network, command) -> None:
+    network.shards[1].call("dev_setBalance", "0x" + alias_of(0, bytes.fromhex(ME[2:])).hex(), hex(7 * COIN))
+    sending = ("send", "--from", 0, "--to", COUNTER, "--to-shard", 1, "--gas", 150_000)
+    for option in ("--dry-run", "--trace"):
+        text = command(*sending, option)
+        assert ("7 coins for 0xf39f…2266 from its alias" in text, "refund" in text) == (True, False)

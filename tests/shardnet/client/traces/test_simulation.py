@@ -2,7 +2,6 @@
 
 import pytest
 
-from node.rpc.limits import SIMULATED_MESSAGES_MAX
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused
@@ -111,6 +110,6 @@ def test_simulating_an_unaffordable_transaction_fails(network: Network) -> None:
         network.simulate(call(COUNTER, b"", COIN, NOBODY))
 
 
-def test_number_of_simulated_messages_is_limited(network: Network) -> None:
+def test_simulation_lists_more_than_64_messages(network: Network) -> None:
     simulated = network.simulate(call(FLOOD, OUTBOX_CONTRACT.encode_call("transfer", 1, ME)))
-    assert (len(simulated["messages"]), simulated["complete"]) == (SIMULATED_MESSAGES_MAX, False)
+    assert len(simulated["messages"]) == 66

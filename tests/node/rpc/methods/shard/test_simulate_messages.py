@@ -68,3 +68,11 @@ async def test_simulation_skips_the_remaining_messages_once_output_exceeds_the_b
     client.node.shards[1].answers[SimulateDelivery] = answering(output=bytes(11))
     assert await skipped(client, MESSAGE, MESSAGE) == [None, "limit"]
     assert client.observer.limits == ["simulated_bytes_max"]
+
+
+async def test_number_of_simulated_messages_is_limited(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(simulate_messages, "SIMULATED_MESSAGES_MAX", 2)
+    client = Client()
+    client.node.shards[1].answers[SimulateDelivery] = answering()
+    assert await skipped(client, MESSAGE, MESSAGE, MESSAGE) == [None, None]
+    assert client.observer.limits == ["simulated_messages_max"]
