@@ -262,7 +262,7 @@ def test_send_rejects_invalid_call_gas_before_sending(cluster: NodeCluster) -> N
         (("--gas", "21000", "--data", "0x01"), "--gas: 21000 is out of range: give this call 21040 to 1000000 gas"),
         (("--data", "0x01"), "add --gas"),
     ):
-        told = cluster.command("send", "--from", "8", "--to", "1", "--to-shard", "1", *options)
+        told = cluster.command("send", "--from", "8", "--to", "1", "--to-shard", "1", "--allow-loss", *options)
         assert told.returncode != 0
         assert words in told.stderr
     assert next_nonce(client, known_account(8)) == before

@@ -92,7 +92,7 @@ def command(dev: Dev, capsys: Captured, *arguments: object) -> list[Any]:
 @pytest.mark.parametrize("options", [(), ("--callback-gas", GAS)])
 def test_send_pays_the_risen_base_fee_of_the_destination(dev: Dev, capsys: Captured, options: tuple[object, ...]) -> None:
     set_base_fee(dev, 100 * GWEI)
-    command(dev, capsys, "send", "--to", TO, "--to-shard", 1, "--value", "0.5", "--data", "0x01", "--gas", GAS, *options)
+    command(dev, capsys, "send", "--to", TO, "--to-shard", 1, "--value", "0.5", "--gas", GAS, *options)
     assert dev.balance(RECEIVER, 1) == 10**18 // 2
 
 
@@ -192,6 +192,6 @@ def test_only_the_margin_is_added_after_a_base_fee_has_fallen(dev: Dev, capsys: 
     assert old > 10 * new
     # Only `shard_buildCall` also covers the old quote, because its client may estimate at `latest`.
     assert dev("eth_estimateGas", built_call(dev, hex(GAS)) | {"from": SENDER}, "latest")
-    steps = command(dev, capsys, "send", "--to", TO, "--to-shard", 1, "--data", "0x01", "--gas", GAS, "--callback-gas", GAS)
+    steps = command(dev, capsys, "send", "--to", TO, "--to-shard", 1, "--gas", GAS, "--callback-gas", GAS)
     sent = next(step["hash"] for step in steps if step["step"] == "sent")
     assert int(dev("eth_getTransactionByHash", sent)["value"], 16) == new * 5 // 4
