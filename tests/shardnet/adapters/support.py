@@ -75,15 +75,8 @@ def deliver_all(network: Network) -> None:
 
 
 def skip_next_delivery(network: Network, source: int, destination: int):
-    """Deliver a held call at a base fee that its fee cannot pay, and return it. Restore the base fee afterwards."""
-    shard = network.shards[destination]
-    base_fee = shard.rpc("eth_getBlockByNumber", "latest", False)["baseFeePerGas"]
-    shard.rpc("anvil_setNextBlockBaseFeePerGas", hex(10**13))
-    message = network.deliver_message(source, destination)
-    shard.rpc("anvil_setNextBlockBaseFeePerGas", base_fee)
-    shard.rpc("evm_mine")
-    shard.rpc("eth_getBlockByNumber", "finalized", False)  # Other shards learn the base fee from a crosslink.
-    return message
+    """Deliver a held call without running it, and return it."""
+    return network.fail_message(source, destination, "skip")
 
 
 def wired_oapp(network: Network, name: str, *args) -> Deployed:
