@@ -59,6 +59,8 @@ MISUSES = {
     "externalCall": "not through an external call",
     "constructor": "Odd(1)",
     "silentCreation": "the constructor failed without a reason",
+    "lostOwner": "to the deployer contract",
+    "lostSupply": "to the deployer contract",
     "noSupply": "the supply must be more than 0",
     "longSymbol": "the symbol is longer than 8 bytes",
     "wrongShard": "Revert",

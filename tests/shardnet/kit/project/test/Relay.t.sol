@@ -121,6 +121,9 @@ contract RelayTest is ShardTest {
     function test_misuse_silentCreation() external { deployEverywhere(hex"5f5ffd"); }
     function test_misuse_noSupply() external { deployToken("Gold", "G", 0, address(this)); }
     function test_misuse_longSymbol() external { deployNft("Stones", "NINEBYTES", address(this)); }
+    function test_misuse_lostOwner() external { deployEverywhere(type(OwnedByCreator).creationCode); }
+    function test_misuse_lostSupply() external { deployEverywhere(type(HeldByCreator).creationCode); }
+    function test_lossCanBeAllowed() external { deployEverywhere(type(OwnedByCreator).creationCode, 0, true); }
     function test_misuse_wrongShard() external { selectShard(1); Probe remote = new Probe{salt: 0}(); selectShard(0); remote.bump(); }
     function test_misuse_assertion() external { selectShard(1); cheats.assertEq(probe.count(), 1); }
 }
@@ -142,4 +145,14 @@ contract UsedChainTest is ShardTest {
         cheats.assertEq(probe.ledger().cells(0), 1);
         cheats.assertEq(probe.count(), 100);
     }
+}
+
+contract OwnedByCreator {
+    address public owner = msg.sender;
+}
+
+contract HeldByCreator {
+    mapping(address => uint256) public balanceOf;
+
+    constructor() { balanceOf[msg.sender] = 1; }
 }
