@@ -3,11 +3,12 @@ pragma solidity >=0.8.22 <0.10.0;
 
 import {INBOX} from "./IInbox.sol";
 import {ICrossShardCaller, OUTBOX} from "./IOutbox.sol";
+import {TrueTwins} from "./TrueTwins.sol";
 
-/// Base contract for applications that span shards. It has no storage and no constructor. It needs version 3 of the rules.
+/// Base contract for applications that span shards. It has no storage and no constructor arguments. It needs protocol version 3.
 ///
 /// Other shards trust this contract's messages as they trust the contract. So never let a user choose both `to` and `data`.
-abstract contract ShardApp is ICrossShardCaller {
+abstract contract ShardApp is ICrossShardCaller, TrueTwins {
     error NotInbox(address caller);
     /// The function accepts only direct calls from another shard.
     error NotRemoteCall(address caller);
@@ -23,8 +24,9 @@ abstract contract ShardApp is ICrossShardCaller {
     }
 
     /// Accept only the twin: the contract at this address on another shard.
-    /// Deploy with the deterministic deployer, as the kit does. Then nobody can put other creation code at this address.
+    /// Unless the deterministic deployer has created this contract, accept nobody, because a stranger could have this address there.
     modifier onlyTwin() {
+        _requireTrueTwins();
         (uint32 shard, address sender) = remoteCaller();
         if (sender != address(this)) revert NotTwin(shard, sender);
         _;
@@ -51,7 +53,7 @@ abstract contract ShardApp is ICrossShardCaller {
     }
 
     /// Return the account on another shard that made this call. Revert for a local caller, even during a delivery.
-    /// Coins paid to `msg.sender`, its alias, go back to the message's refund address.
+    /// Coins that this contract pays to `msg.sender`, its alias, go back to the message's refund address.
     function remoteCaller() internal view returns (uint32 shard, address sender) {
         if (!isRemoteCall()) revert NotRemoteCall(msg.sender);
         return INBOX.messageSender();
@@ -77,7 +79,8 @@ abstract contract ShardApp is ICrossShardCaller {
         return msg.sender;
     }
 
-    /// Call a contract on another shard, and return the message's id. A call to an address without code succeeds.
+    /// Call a contract on another shard, and return the message's id. A call to this contract's own address needs true twins.
+    /// At an address without code, a call with both an amount and data fails, and any other call succeeds.
     /// @param amount Wei for the callee.
     /// @param value Wei to spend: `amount` plus at least `OUTBOX.quote`. Pass `msg.value`, or a share of it for each of several calls.
     ///        After a success, a refund address without code gets the unused fee on the destination. All other refunds come back here.
@@ -85,6 +88,7 @@ abstract contract ShardApp is ICrossShardCaller {
     function callShard(uint32 shard, address to, bytes memory data, uint256 amount, uint256 value, uint64 gasLimit)
         internal returns (bytes32 id)
     {
+        if (to == address(this)) _requireTrueTwins();
         return OUTBOX.send{value: value}(shard, to, amount, gasLimit, refundAddress(), data);
     }
 
@@ -94,6 +98,7 @@ abstract contract ShardApp is ICrossShardCaller {
     function callShardWithCallback(
         uint32 shard, address to, bytes memory data, uint256 amount, uint256 value, uint64 gasLimit, uint64 callbackGas
     ) internal returns (bytes32) {
+        if (to == address(this)) _requireTrueTwins();
         return OUTBOX.callWithCallback{value: value}(shard, to, amount, gasLimit, callbackGas, refundAddress(), data);
     }
 }

@@ -70,7 +70,7 @@ def test_failed_send_to_shows_a_command_that_reclaims_the_tokens(page: Page, wor
 
 
 def test_send_to_a_shard_without_the_token_shows_the_command_too(page: Page, world: World) -> None:
-    alice, token = world.network.accounts[0], world.network.create("Open", shard=1)
+    alice, token = world.network.accounts[0], world.network.deploy("Open", shard=1)
     token.write.mint(alice, 7)
     sent = token.write.sendTo(0, alice, 7, value=FEE)
     (call,) = world.deliver("1>0")

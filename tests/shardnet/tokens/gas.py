@@ -13,7 +13,7 @@ from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Deployed, Network, start_network
 from tests.shardnet.kit.test_project import run
-from tests.shardnet.tokens.project import create_project, use_unguarded_token
+from tests.shardnet.tokens.project import create_project
 
 FEE = 10**16
 ROWS = ("local transfer", "`sendTo`", "an account's first `sendTo`, to a new holder", "bid")
@@ -66,7 +66,7 @@ def base_column(network: Network) -> list[int]:
 
 def measure(folder: Path) -> list[str]:
     """Return the rows of the table, from a new project in `folder`."""
-    use_unguarded_token(create_project(folder, "TwoStepAuction.sol"))
+    create_project(folder, "TwoStepAuction.sol")
     columns: dict[int, list[list[int]]] = {3: [], 4: []}
     for optimizer, measures in (("true", (standard_column, base_column)), ("false", (base_column,))):
         run(folder, "forge", "build", FOUNDRY_OPTIMIZER=optimizer)

@@ -27,9 +27,3 @@ def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") 
     for name in sources:
         shutil.copy(SOLIDITY / name, folder / ("test" if name.endswith(".t.sol") else "src"))
     return folder
-
-
-def use_unguarded_token(folder: Path) -> Path:
-    """Base the project's `Gold` on `ShardERC20`, without the guard. Return the folder."""
-    (folder / "src/Gold.sol").write_text(GUIDE_FILES["src/Gold.sol"].replace("GuardedShardERC20", "ShardERC20"))
-    return folder

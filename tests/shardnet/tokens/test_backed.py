@@ -1,15 +1,18 @@
-"""The guide's pattern for ERC4626 and ERC20Wrapper, compiled as in a new project."""
+"""The guide's vault and wrapper on `ShardERC4626` and `ShardERC20Wrapper`, compiled as in a new project."""
 
 import json
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from shardnet.testing import Contract, Deployed, Reverted, read_artifact
+from tests.e2e.clients import PACKAGES
 from tests.shardnet.kit.test_project import run
 from tests.shardnet.tokens.project import GUIDE_FILES, create_project
 from tests.shardnet.tokens.world import FEE, World, id_of
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -76,10 +79,28 @@ def test_vault_issues_and_redeems_only_at_home(world: World, pattern: Path) -> N
             getattr(vault.on[1].write, function)(1, alice, *owner)
 
 
-def test_vault_reports_limits_of_zero_on_a_shard_without_its_asset(world: World, pattern: Path) -> None:
+def test_vault_reports_limits_of_zero_and_no_price_on_a_shard_without_its_asset(world: World, pattern: Path) -> None:
     read = deploy(world, pattern, "Vault")[0].on[1].read
     limits = (read.maxDeposit, read.maxMint, read.maxWithdraw, read.maxRedeem)
     assert [limit(world.network.accounts[0]) for limit in limits] == [0, 0, 0, 0]
+    for convert in (read.convertToAssets, read.convertToShares):
+        with pytest.raises(Reverted, match="NotHomeShard"):
+            convert(1)
+
+
+def test_compiler_rejects_a_vault_or_wrapper_on_the_plain_base_and_prints_the_fix(pattern: Path) -> None:
+    extensions = "@openzeppelin/contracts/token/ERC20/extensions"
+    (pattern / "Naive.sol").write_text(f"""pragma solidity ^0.8.24;
+        import {{ERC4626}} from "{extensions}/ERC4626.sol";
+        import {{ERC20Wrapper}} from "{extensions}/ERC20Wrapper.sol";
+        import {{ShardERC20}} from "shardnet-kit/contracts/tokens/ShardERC20.sol";
+        abstract contract Vault is ShardERC20, ERC4626 {{}}
+        abstract contract Wrapper is ERC20Wrapper, ShardERC20 {{}}""")
+    command = [PACKAGES / ".bin/forge", "build", "--offline", "Naive.sol"]
+    done = subprocess.run(command, cwd=pattern, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
+    assert "Identifier already declared" in done.stderr
+    assert "must inherit from ShardERC4626" in done.stderr
+    assert "must inherit from ShardERC20Wrapper" in done.stderr
 
 
 def test_wrapper_recovers_only_a_true_surplus_and_pays_only_at_home(world: World, pattern: Path) -> None:
@@ -91,9 +112,13 @@ def test_wrapper_recovers_only_a_true_surplus_and_pays_only_at_home(world: World
     asset.write.transfer(wrapped.address, 7, sender=bob)
     home.write.recover(carol)
     assert home.read.balanceOf(carol) == 7
-    for function, amount in ((other.write.depositFor, (1,)), (other.write.withdrawTo, (1,)), (other.write.recover, ())):
-        with pytest.raises(Reverted, match="only shard 0"):
-            function(alice, *amount)
+    world.network.deploy("Open", shard=1, salt=77).write.mint(alice, 1)
+    world.network.contract_at("Open", asset.address).on[1].write.approve(wrapped.address, 1)
+    for function in (other.write.depositFor, other.write.withdrawTo, other.write.mint, other.write.burn):
+        with pytest.raises(Reverted, match="NotHomeShard"):
+            function(alice, 1)
+    with pytest.raises(Reverted, match="NotHomeShard"):
+        other.write.recover(alice)
     other.write.sendTo(0, alice, 600, value=FEE)
     home.write.withdrawTo(alice, 1000)
     assert [asset.read.balanceOf(alice), asset.read.balanceOf(wrapped.address)] == [1000, 7]

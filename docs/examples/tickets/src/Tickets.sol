@@ -28,6 +28,8 @@ contract Tickets is ShardApp {
 
     /// Return tickets for their price. Attach a fee.
     function giveBack(uint256 count) external payable returns (bytes32) {
+        // A contract with a buyer's address on another shard could belong to somebody else.
+        require(msg.sender == tx.origin, "contracts cannot return tickets");
         return order(count, 0, abi.encodeCall(this.takeBack, (msg.sender, count)));
     }
 

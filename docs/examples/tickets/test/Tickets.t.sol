@@ -12,7 +12,7 @@ contract TicketsTest is ShardTest {
         startShards(2);
         tickets = Tickets(deployEverywhere(type(Tickets).creationCode));
         cheats.deal(BUYER, 10 ether);
-        cheats.startPrank(BUYER);
+        cheats.startPrank(BUYER, BUYER);
     }
 
     function test_buysOnOneShardAndHoldsOnTheOther() external {

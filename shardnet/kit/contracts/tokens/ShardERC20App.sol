@@ -4,7 +4,7 @@ pragma solidity >=0.8.22 <0.10.0;
 import {ShardApp} from "../ShardApp.sol";
 import {IShardERC20Core, IShardERC20Receiver, IShardERC20Sender} from "./IShardERC20.sol";
 
-/// Base contract for applications that receive or send a `ShardERC20`. It has no storage and no constructor, and needs no OpenZeppelin.
+/// Base contract for applications that receive or send a `ShardERC20`. It has no storage, and needs no OpenZeppelin.
 /// In both hooks, `msg.sender` is a token that `trustsToken` has accepted.
 abstract contract ShardERC20App is ShardApp, IShardERC20Receiver, IShardERC20Sender {
     error UntrustedToken(address caller);

@@ -49,6 +49,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     function _onOtherResult(bytes32 id, bool success, bytes calldata data) internal virtual {}
 
     function sendTo(uint32 shard, address to, uint256 amount) external payable returns (bytes32 id) {
+        _requireTrueTwins();
         _requireRefundable(msg.sender);
         _depart(shard, to, amount);
         // No foreign code may run between this line and the send. A `reclaim` from there would overtake the transfer that it counts.
@@ -175,6 +176,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     function _callTwin(uint32 shard, bytes memory message, uint64 gasLimit, uint64 callbackGas, address refundTo)
         private returns (bytes32)
     {
+        _requireTrueTwins();
         _requireRefundable(refundTo);
         return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), 0, gasLimit, callbackGas, refundTo, message);
     }

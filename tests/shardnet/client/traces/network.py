@@ -7,6 +7,7 @@ from eth_abi import encode
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.abis.lookup import read_artifact
 from shardnet.client.rpc import Client, ShardClient
 
@@ -63,7 +64,8 @@ class Network:
         self.shards = [ShardClient(self.client, shard) for shard in (0, 1)]
 
     def deploy(self) -> None:
-        shop = self.shards[0].call("eth_call", {"data": "0x" + TICKETS.bytecode}, "latest")
+        # The shop trusts its twins only if the deterministic deployer has run its constructor at this address.
+        shop = self.shards[0].call("eth_call", {"from": DEPLOYER, "to": SHOP}, "latest", {SHOP: {"code": "0x" + TICKETS.bytecode}})
         for shard in self.shards:
             shard.call("dev_setCode", SHOP, shop)
             for address, code in CODES.items():

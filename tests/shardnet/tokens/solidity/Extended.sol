@@ -9,6 +9,7 @@ import {ERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/ERC20P
 import {ERC20Votes} from "@openzeppelin/contracts/token/ERC20/extensions/ERC20Votes.sol";
 import {Nonces} from "@openzeppelin/contracts/utils/Nonces.sol";
 import {GuardedShardERC20} from "shardnet-kit/contracts/tokens/GuardedShardERC20.sol";
+import {ShardERC20} from "shardnet-kit/contracts/tokens/ShardERC20.sol";
 
 /// All five extensions. The overrides are those that OpenZeppelin demands without the base.
 contract Extended is GuardedShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausable, ERC20Permit, ERC20Votes {
@@ -37,7 +38,7 @@ contract Extended is GuardedShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausabl
 }
 
 /// The guide's example of an override.
-contract Pausing is GuardedShardERC20, ERC20Pausable {
+contract Pausing is ShardERC20, ERC20Pausable {
     constructor() ERC20("Pausing", "PAU") {}
 
     function _update(address from, address to, uint256 value) internal override(ERC20, ERC20Pausable) {

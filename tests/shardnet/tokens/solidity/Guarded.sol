@@ -2,9 +2,10 @@
 pragma solidity ^0.8.24;
 
 import {ERC20} from "@openzeppelin/contracts/token/ERC20/ERC20.sol";
+import {Clones} from "@openzeppelin/contracts/proxy/Clones.sol";
+import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
 import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
 import {TwinGuard} from "shardnet-kit/contracts/TwinGuard.sol";
-import {GuardedShardERC20} from "shardnet-kit/contracts/tokens/GuardedShardERC20.sol";
 import {ShardERC20} from "shardnet-kit/contracts/tokens/ShardERC20.sol";
 
 /// Takes the deterministic deployer for its owner.
@@ -12,7 +13,29 @@ contract Careless is ShardApp, TwinGuard {
     address public owner = msg.sender;
 }
 
-contract Salted is ShardApp, TwinGuard {
+/// Counts the calls of its twins.
+contract Pinged is ShardApp {
+    uint256 public count;
+
+    function ping() external onlyTwin {
+        count++;
+    }
+
+    function send(uint32 shard, bool wantsResult) external payable {
+        bytes memory data = abi.encodeCall(this.ping, ());
+        if (wantsResult) callShardWithCallback(shard, address(this), data, 0, msg.value, 100_000, 100_000);
+        else callShard(shard, address(this), data, 0, msg.value, 100_000);
+    }
+}
+
+/// Sends anything to its own address on shard 0.
+contract FalseTwin {
+    function forge(bytes calldata data) external payable {
+        OUTBOX.send{value: msg.value}(0, address(this), 0, 300_000, msg.sender, data);
+    }
+}
+
+contract Salted is Pinged, TwinGuard {
     constructor(uint256) {}
 
     function _isTwinCreator(address) internal pure override returns (bool) {
@@ -27,13 +50,17 @@ contract Factory {
         last = address(new Careless());
     }
 
+    function clone(address implementation) external {
+        last = Clones.clone(implementation);
+    }
+
     function createWithSalt(uint256 argument) external {
         last = address(new Salted{salt: 0}(argument));
     }
 }
 
 /// A token whose burns can be inexact, and whose `totalSupply` can hide that.
-contract Skewed is GuardedShardERC20 {
+contract Skewed is ShardERC20 {
     enum Burn { Exact, WithFee, WithSurcharge, Reversed }
 
     Burn private burn;
@@ -61,7 +88,7 @@ contract Skewed is GuardedShardERC20 {
     }
 }
 
-/// A token without the guard. Plain creations by one account give different ones the same address.
+/// A token that trusts every creator. Plain creations by one account give different ones the same address.
 contract Unguarded is ShardERC20 {
     uint8 private immutable places;
 
@@ -77,5 +104,9 @@ contract Unguarded is ShardERC20 {
 
     function decimals() public view override returns (uint8) {
         return places;
+    }
+
+    function _isTwinCreator(address) internal pure override returns (bool) {
+        return true;
     }
 }
