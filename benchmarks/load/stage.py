@@ -17,13 +17,11 @@ from benchmarks.load.target import Target
 from benchmarks.load.workload import address_of
 from primitives.errors import UserError
 from primitives.hashing import keccak256
-from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
-from shardnet.client.api.network import get_shard_count
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import NotCompleted, poll
-from shardnet.client.token_deploy import deploy_everywhere
+from shardnet.client.token_deploy import deploy_token
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME = 0
@@ -103,10 +101,9 @@ def set_up(target: Target, clients: Sequence[Client], payer: coincurve.PrivateKe
 
 def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard: int) -> bytes:
     """Deploy a token on all shards, with the payer holding its whole supply on `shard`. Return its address."""
-    shards = get_shard_count(client)
-    creation = artefact("token").creation(("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain))
+    arguments = ("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain)
     try:
-        steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, TIMEOUT_SECONDS))
+        steps = list(deploy_token(client, "0x" + payer.secret.hex(), "token", arguments, TIMEOUT_SECONDS))
     except NotCompleted as error:
         raise UserError(f"cannot deploy the token contract that --profile needs: {error}") from error
     return bytes.fromhex(str(steps[-1].details["address"])[2:])

@@ -6,7 +6,7 @@ The address depends only on the salt, the creation code and the constructor's ar
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
@@ -28,6 +28,7 @@ from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
+from shardnet.client.traces.stranded import require_no_loss
 from shardnet.client.tracker import Step
 
 SALTS_MAX = 1_000
@@ -70,6 +71,8 @@ class Deployment:
     """The deployments that must come first, in order."""
     shard: int | None = None
     """The only shard that gets the contract and its libraries, or None for all shards."""
+    loss_option: str | None = None
+    """Set this to reject a constructor that leaves something with the deployer contract. The error offers it as the override."""
 
     @property
     def creation(self) -> bytes:
@@ -106,11 +109,22 @@ def free_salt(shards: Sequence[ShardClient], creation: bytes) -> int:
     raise NotDeployable(f"the CREATE2 addresses of this contract are taken for salts 0 to {SALTS_MAX - 1}: pass a higher salt")
 
 
-def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis: Abis, timeout: float) -> Iterator[Step]:
+def unfinished_salt(shards: Sequence[ShardClient], creation: bytes) -> int:
+    """Return the lowest salt for which the init code `creation` is not yet deployed on all `shards`."""
+    for salt in range(SALTS_MAX):
+        address = created_address(salt.to_bytes(32, "big"), creation)
+        if not all(_exists(rpc, address, "latest") for rpc in shards):
+            return salt
+    raise NotDeployable(f"this contract has been deployed {SALTS_MAX:,} times with these arguments: change one of them")
+
+
+def deploy_everywhere(
+    client: Client, deployment: Deployment, sender: str, abis: Abis, timeout: float, before_last: Callable[[], None] = lambda: None
+) -> Iterator[Step]:
     """Deploy the contract on each chosen shard that lacks it, and yield progress. Raise UserError on failure or timeout.
 
     Libraries are deployed first. The contract itself is deployed only if a simulation of its constructor succeeds on all of these shards.
-    `sender` is a secret key, or an account that the node manages.
+    `sender` is a secret key, or an account that the node manages. `before_last` is called before the last transaction is sent.
     """
     name = deployment.contract.name
     address = deployment.address
@@ -128,7 +142,14 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     call = call_object(sender, DEPLOYER, deployment.value, deployment.salt.to_bytes(32, "big") + deployment.creation)
     missing = [shard for shard, rpc in shards.items() if not _exists(rpc, address, "pending")]
     gas = {shard: _estimate(client, shard, deployment, call, abis) for shard in missing}
-    hashes = {shard: submit(shards[shard], sender, call, gas[shard]) for shard in missing}
+    if deployment.loss_option is not None:
+        for shard in missing:
+            require_no_loss(shards[shard], {**call, "gas": hex(gas[shard])}, name, deployment.loss_option)
+    hashes = {}
+    for shard in missing:
+        if shard == missing[-1]:
+            before_last()
+        hashes[shard] = submit(shards[shard], sender, call, gas[shard])
     for shard, rpc in shards.items():
         late = partial(NotCompleted, f"{name} is not on shard {shard} after {timeout:g} s: {client.place.growth}")
         details: dict[str, object] = {"shard": shard, "address": address}

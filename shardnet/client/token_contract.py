@@ -216,11 +216,9 @@ class OwnToken(Token):
         sent, returned = self.read(shard, [("sent", to_shard), ("returned", to_shard)])
         return sent - arrived - returned
 
-    def is_hooked(self, shard: int, account: str) -> bool:
-        """Return whether `account` seems to be a receiver of `sendAndCall`. The token has the hook's selector too, as its caller."""
-        code = bytes.fromhex(ShardClient(self._client, shard).call("eth_getCode", account, "latest")[2:])
-        selector = self.interface.call("onTokensReceived", (0, account, 0, b""))[:4]
-        return selector in code and account.lower() != self.address.lower()
+    def is_hooked(self, code: bytes) -> bool:
+        """Return whether the contract with this `code` seems to be a receiver of `sendAndCall`."""
+        return self.interface.call("onTokensReceived", (0, self.address, 0, b""))[:4] in code
 
     def unsettled(self, owner: str, shard: int, to_shard: int, block: int | None = None) -> tuple[list[Unsettled], bool]:
         """Return `owner`'s unsettled transfers at `block` of `shard`, oldest first, and whether the search was complete."""

@@ -49,6 +49,8 @@ class ForgeScript:
     call: Sequence[str] = field(repr=False)
     """A function's signature followed by its arguments in forge's notation, or only call data in hex."""
     variables: Mapping[str, str] = field(repr=False)
+    loss_option: str | None = None
+    """Set this to reject a constructor that leaves something with the deployer contract. The error offers it as the override."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,13 +8,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from primitives.errors import UserError
 from primitives.support.texts import printable
+from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.abis import Abis, load_abis
 from shardnet.client.calls import CALL_TRACER, address_of, cause_of, failure_of, submit
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.client.scripts.forge import ForgeScript, ScriptFailed, simulate
 from shardnet.client.scripts.naming import NamedContract, artifacts_for, creations_in, name_contracts
 from shardnet.client.sender import TransactionSender
+from shardnet.client.traces.stranded import require_no_loss
 
 SCRIPT_TIMEOUT_SECONDS = 300.0
 """Default time for compiling, simulating and sending."""
@@ -48,7 +51,7 @@ def run_script(rpc: ShardClient, url: str, script: ForgeScript, sender: str) -> 
     init_codes: dict[str, bytes] = {}
     for number, entry in enumerate(dry_run.transactions, 1):
         try:
-            hashes.append(_send(rpc, entry, keys, abis))
+            hashes.append(_send(rpc, entry, keys, abis, script.loss_option))
             init_codes |= _confirm(rpc, entry, hashes[-1], abis, deadline)
         except ScriptFailed as error:
             subject = ".".join(filter(None, (entry.get("contractName"), entry.get("function"))))
@@ -57,7 +60,7 @@ def run_script(rpc: ShardClient, url: str, script: ForgeScript, sender: str) -> 
     return ScriptOutcome(name_contracts(rpc, abis, init_codes), hashes, dry_run.output)
 
 
-def _send(rpc: ShardClient, entry: dict[str, Any], keys: Mapping[str, str], abis: Abis) -> str:
+def _send(rpc: ShardClient, entry: dict[str, Any], keys: Mapping[str, str], abis: Abis, loss_option: str | None) -> str:
     """Send one transaction of forge's record, and return its hash. It is unsigned unless `keys` has its sender's key."""
     planned = entry["transaction"]
     sender = planned["from"].lower()
@@ -73,6 +76,11 @@ def _send(rpc: ShardClient, entry: dict[str, Any], keys: Mapping[str, str], abis
     except CallRefused as error:
         output = bytes.fromhex(error.data[2:]) if isinstance(error.data, str) else b""
         raise _reverted(abis, output, cause_of(error), error.advice) from None
+    if loss_option is not None and (call["to"] or "").lower() == DEPLOYER:
+        try:
+            require_no_loss(rpc, call | {"gas": gas}, entry.get("contractName") or "the contract", loss_option)
+        except UserError as error:
+            raise ScriptFailed(f"was not sent, because {error}") from None
     try:
         if not int(balance, 16):
             rpc.call("anvil_setBalance", sender, hex(GRANT_WEI))

@@ -49,6 +49,8 @@ export interface DeployOptions {
   account?: Account | Address;
   /** Errors of other contracts that this one may pass on. A `Network` adds those in the project's `out/` and `artifacts/`. */
   errors?: Abi;
+  /** Deploy even if ownership, roles or tokens would stay with the deterministic deployer. By default, that throws before anything is sent. */
+  allowLoss?: boolean;
 }
 
 /** A contract at one address on all shards. */
@@ -73,7 +75,7 @@ export function deploy<const abi extends Abi, client extends Client<Transport, C
 
 /** Like `deploy`, but with a plain transaction. The constructor sees the account as `msg.sender`, and its nonce decides the address. */
 export function create<const abi extends Abi, client extends Client<Transport, Chain>>(
-  clients: readonly client[], artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number },
+  clients: readonly client[], artifact: Artifact<abi>, options: Omit<DeployOptions, "salt" | "allowLoss"> & { shard: number },
 ): Promise<Deployed<abi, client>["on"][number]>;
 
 /** A delivered message, or the job that a message of LayerZero, Hyperlane or ERC-7786 has caused. */
@@ -101,7 +103,7 @@ export interface Message {
   reason: string | null;
   /** The decoded revert data of a failure, if an ABI declares the error. */
   error: { name: string; args: readonly unknown[] } | null;
-  /** Whether a call reached an address without code. Such a call succeeds, and leaves its amount there. */
+  /** Whether a call reached an address without code. Such a call succeeds, unless it has both an amount and data. */
   noCode: boolean;
   /** The receipt of the delivery, or of a job's latest attempt. Null for a job without one, and for a message to the beacon chain. */
   receipt: TransactionReceipt | null;
@@ -150,7 +152,7 @@ export function deliverMessage(
   clients: readonly Client[], source: number, destination: number, options?: DecodeOptions,
 ): Promise<Message>;
 
-/** A skipped call or callback does not run, and pays nothing. One that runs out of gas pays for its whole gas limit. */
+/** A call or callback that you skip does not run, and pays nothing. One that runs out of gas pays for its whole gas limit. */
 export type MessageFailure = "skip" | "out-of-gas";
 
 /**

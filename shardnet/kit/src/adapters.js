@@ -70,8 +70,9 @@ function instances(clients, { address, artifact: { abi } }) {
 /** Deploy an adapter on each shard that lacks it, and fill each pool. */
 async function deployAndFund(clients, artifact, account) {
   await requireRules3(clients[0]);
-  for (const module of artifact.modules) await deployEverywhere(clients, module, { salt: 0, account });
-  const { address } = await deployEverywhere(clients, artifact, { salt: 0, account });
+  // The adapters give nothing to their deployer, so their constructors need no simulation.
+  for (const module of artifact.modules) await deployEverywhere(clients, module, { salt: 0, account, allowLoss: true });
+  const { address } = await deployEverywhere(clients, artifact, { salt: 0, account, allowLoss: true });
   for (const [shard, client] of clients.entries()) {
     const value = POOL_WEI - (await readAdapter(client, address, "pool"));
     if (value <= 0n) continue;

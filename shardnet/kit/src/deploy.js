@@ -2,6 +2,7 @@ import { concat, encodeDeployData, getAddress, getContractAddress, isAddress, is
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { contractOn, explainingShards } from "./contracts.js";
 import { decodeError, formatError, kitErrors } from "./errors.js";
+import { findStranded } from "./stranded.js";
 import { DEPLOYER } from "./system.js";
 
 export function deployEverywhere(clients, artifact, options) {
@@ -49,17 +50,20 @@ function deploymentError(shard, reason, cause) {
   return new Error(`The deployment failed on shard ${shard}: ${reason ?? cause.shortMessage ?? cause.message}`, { cause });
 }
 
-async function deployOnShards(clients, shards, artifact, { args, salt, value, account, libraries, errors = [] } = {}) {
+async function deployOnShards(clients, shards, artifact, { args, salt, value, account, libraries, errors = [], allowLoss } = {}) {
   const { abi } = artifact;
   const passedOn = passedOnErrors(errors);
   const code = creationCode(artifact, args, libraries);
   const word = toHex(salt === undefined ? await freeSalt(clients, code) : BigInt(salt), { size: 32 });
   const address = createdAddress(code, word);
-  const deployments = shards.map(async (shard) => {
+  const data = concat([word, code]);
+  const codes = await Promise.all(shards.map((shard) => getCode(clients[shard], { address })));
+  const missing = shards.filter((_, index) => !codes[index]);
+  if (!allowLoss) await Promise.all(missing.map((shard) => requireNoLoss(clients[shard], shard, account, data, value)));
+  const deployments = missing.map(async (shard) => {
     const client = clients[shard];
-    if (await getCode(client, { address })) return;
     try {
-      await sendAndWait(client, { account, to: DEPLOYER, data: concat([word, code]), value });
+      await sendAndWait(client, { account, to: DEPLOYER, data, value });
     } catch (cause) {
       throw deploymentError(shard, await constructorError(client, abi, passedOn, code, value, DEPLOYER), cause);
     }
@@ -68,6 +72,18 @@ async function deployOnShards(clients, shards, artifact, { args, salt, value, ac
   const failed = (await Promise.allSettled(deployments)).find(({ status }) => status === "rejected");
   if (failed) throw failed.reason;
   return explainingShards({ address, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, [...abi, ...passedOn])) });
+}
+
+/** Throw if the constructor would leave something with the deployer. `data` is that of the call to the deployer. */
+async function requireNoLoss(client, shard, account, data, value) {
+  const sender = account ?? client.account;
+  const call = { from: sender?.address ?? sender, to: DEPLOYER, data, value: toHex(value ?? 0n) };
+  const problem = await findStranded(client, call).catch((cause) => {
+    throw deploymentError(shard, `its constructor cannot be simulated: ${cause.details ?? cause.message}`, cause);
+  });
+  if (!problem) return;
+  const remedy = "take your account as a constructor argument instead, or pass `allowLoss: true`";
+  throw new Error(`The constructor would ${problem}, which is its msg.sender and which nobody controls: ${remedy}.`);
 }
 
 /** Return the linked creation code of an artifact, followed by the constructor's arguments. */

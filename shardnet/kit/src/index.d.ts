@@ -22,7 +22,7 @@ export interface Network {
   shards: ShardClient[];
   /** Create a contract on one shard with a plain transaction. Its constructor sees the account as `msg.sender`. */
   create<const abi extends Abi>(
-    artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number },
+    artifact: Artifact<abi>, options: Omit<DeployOptions, "salt" | "allowLoss"> & { shard: number },
   ): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy the standard ERC-20 token at one address on all shards. By default, the first account gets a million tokens on shard 0. */
   deployToken(options?: TokenOptions): Promise<Token<ShardClient>>;
@@ -111,6 +111,8 @@ export interface ScriptOptions {
   account?: Account | Hex;
   /** The timeout for compiling, simulating and sending, in milliseconds. The default is five minutes. */
   timeoutMs?: number;
+  /** Go on even if a contract with a salt would leave ownership, roles or tokens with the deterministic deployer. */
+  allowLoss?: boolean;
 }
 
 /**

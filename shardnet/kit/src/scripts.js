@@ -27,7 +27,8 @@ export async function deployScript(command, url, clients, script, options = {}) 
     sender: sender.address ?? sender,
     timeout: timeoutMs / 1000,
   };
-  const words = ["deploy", "--script", "--json", ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), "--", script];
+  const switches = options.allowLoss ? ["--script", "--json", "--allow-loss"] : ["--script", "--json"];
+  const words = ["deploy", ...switches, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`), "--", script];
   const settings = { env: { ...process.env, ...variables(env) }, timeout: timeoutMs + MARGIN_MS, maxBuffer: OUTPUT_BYTES_MAX };
   const result = await promisify(execFile)(command, words, settings).catch((failure) => failure);
   if (result.syscall) throw new Error(cannotRun(command, result.code));
@@ -73,7 +74,7 @@ function variables(env) {
 
 function problemIn({ stdout, stderr }) {
   try {
-    return JSON.parse(stdout).error;
+    return JSON.parse(stdout).error?.replace("--allow-loss", "`allowLoss: true`");
   } catch {
     return stderr?.trim();
   }

@@ -1,16 +1,16 @@
 """The `token` commands on a live network: deploying on all shards, transferring, and checking the supply."""
 
-import signal
-
 import pytest
 from eth_utils.address import to_checksum_address
 
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX
 from tests.e2e.accounts import known_account, new_account
-from tests.e2e.harness import SHARDS, NodeCluster, lines_of
+from tests.e2e.harness import ROOT, SHARDS, NodeCluster, lines_of
 
 SUPPLY = 1000 * COIN
+TOKEN_FILE = str(ROOT / "shard/contracts/token.json")
+FIRST_CHAIN_ID = 735_700
 STEPS = ["sent", "included", "safe", "crosslinked", "received", "called", "finalized", "crosslinked", "received", "callback", "finalized"]
 
 
@@ -46,17 +46,15 @@ def test_token_is_deployed_on_all_shards_and_keeps_its_supply_after_a_transfer(c
 
 @pytest.mark.release
 def test_interrupted_token_deployment_can_be_resumed(cluster: NodeCluster) -> None:
+    started = cluster.command("deploy", TOKEN_FILE, "Halt", "HLT", "7ether", "5", "0", str(FIRST_CHAIN_ID), "--shard", "1", "--quiet")
+    assert started.returncode == 0, started.stdout + started.stderr
     arguments = ("token", "deploy", "--from", "5", "--name", "Halt", "--symbol", "HLT", "--supply", "7", "--json")
-    with cluster.background(*arguments) as stopped:
-        paid = stopped.next_event()
-        stopped.stop(signal.SIGKILL)
-    assert (paid["step"], paid["shard"]) == ("paid", 0)
     done = cluster.command(*arguments)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert [(line["step"], line["shard"]) for line in lines_of(done) if line["step"] == "paid"] == [("paid", 1)]
-    (address,) = {line["address"] for line in lines_of(done) if line["step"] == "deployed"}
+    address = started.stdout.strip().lower()
+    assert [(line["address"], "hash" in line) for line in lines_of(done)] == [(address, shard != 1) for shard in range(SHARDS)]
     again = cluster.command(*arguments)
-    (another,) = {line["address"] for line in lines_of(again) if line["step"] == "deployed"}
+    (another,) = {line["address"] for line in lines_of(again)}
     assert another != address
 
 

@@ -87,7 +87,11 @@ def test_chains_that_forge_treats_specially(network, chain_id, name):
 
 
 def test_libraries_salts_factories_and_equal_names(network):
-    deployed = network.run_script("DeployMany", shard=0, chain_id=1)
+    snapshot = network.snapshot()
+    with pytest.raises(ScriptFailed, match=r"was not sent, because the constructor of Box would store .* pass allow_loss=True"):
+        network.run_script("DeployMany", shard=0, chain_id=1)
+    network.revert(snapshot)
+    deployed = network.run_script("DeployMany", shard=0, chain_id=1, allow_loss=True)
     assert deployed.names == ["Doubling", "Linked", "Box", "Factory"]
     assert deployed["Linked"].read.twice(4) == 8
     assert deployed["src/other/Box.sol:Box"].read.isOther()

@@ -1,20 +1,23 @@
-"""`TwinGuard` and `GuardedShardERC20` refuse creations without true twins, and crossings whose burn is not exact."""
+"""The bases reject messages without true twins, and transfers whose burn is not exact. The guards reject the deployment too."""
 
 import re
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from eth_abi import encode
 
+from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER
-from shardnet.testing import Reverted
-from tests.shardnet.kit.test_message_pages import CALLS, TOKENS, blocks
+from shardnet.testing import Deployed, Reverted
+from tests.shardnet.kit.test_message_pages import CALLS, blocks
 from tests.shardnet.tokens.project import SOLIDITY
 from tests.shardnet.tokens.world import FEE, World
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 REASON = "different contract at this address, so create it through the deterministic deployer"
+NO_TWINS = "no true twins"
 EXACT, WITH_FEE, WITH_SURCHARGE, REVERSED = range(4)
 
 
@@ -22,6 +25,46 @@ EXACT, WITH_FEE, WITH_SURCHARGE, REVERSED = range(4)
 def test_plain_creation_is_refused_with_cause_and_remedy(world: World, name: str) -> None:
     with pytest.raises(Reverted, match=REASON):
         world.network.create(name, shard=0)
+
+
+@pytest.mark.parametrize(("name", "signature"), [("Pinged", "ping()"), ("Open", "receiveTransfer(address,address,uint256)")])
+def test_message_of_a_false_twin_fails(world: World, name: str, signature: str) -> None:
+    creator = world.network.accounts[5]
+    victim = world.network.create(name, shard=0, sender=creator)
+    false_twin = world.network.create("FalseTwin", shard=1, sender=creator)
+    assert false_twin.address == victim.address
+    data = keccak256(signature.encode())[:4] + encode(["address", "address", "uint256"], [creator, creator, 5])
+    call, *_ = world.network.wait_for_messages(false_twin.write.forge(data, value=FEE))
+    assert not call.success
+    assert NO_TWINS in call.reason
+
+
+def test_contract_without_true_twins_sends_nothing_to_its_own_address(world: World) -> None:
+    alice = world.network.accounts[0]
+    app = world.network.create("Pinged", shard=0).write
+    token = world.network.create("Open", shard=0).write
+    token.mint(alice, 5)
+    sends = [(app.send, (False,)), (app.send, (True,)), (token.sendTo, (alice, 5)), (token.reclaim, (alice,))]
+    sends += [(token.sendWithNotice, (alice, 5, 0, alice)), (token.sendAndCall, (alice, 5, b"", 0, 0, alice))]
+    for send, arguments in sends:
+        with pytest.raises(Reverted, match=NO_TWINS):
+            send(1, *arguments, value=FEE)
+
+
+def test_clone_has_twins_only_with_the_override(world: World) -> None:
+    factories = world.network.deploy_everywhere("Factory").on[:2]
+
+    def clone(name: str, *arguments: int) -> Deployed:
+        implementation = world.network.deploy_everywhere(name, arguments)
+        for factory in factories:
+            factory.write.clone(implementation)
+        return world.network.contract_at(name, factories[0].read.last())
+
+    with pytest.raises(Reverted, match=NO_TWINS):
+        clone("Pinged").on[0].write.send(1, False, value=FEE)
+    trusting = clone("Salted", 1)
+    trusting.on[0].write.send(1, False, value=FEE)
+    assert trusting.on[1].read.count() == 1
 
 
 def test_factory_needs_the_override_and_its_salt_separates_different_contracts(world: World) -> None:
@@ -39,11 +82,11 @@ def test_guides_override_is_the_compiled_one() -> None:
     assert " ".join(example.split()) in " ".join((SOLIDITY / "Guarded.sol").read_text().split())
 
 
-def test_guard_does_not_silence_the_warning_of_a_stored_deployer(
+def test_guard_does_not_silence_the_refusal_of_a_stored_deployer(
     shardnet: Callable[..., str], project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(project)
-    assert "stored the address of the deployer contract" in shardnet("deploy Careless")
+    assert "store the address of the deployer contract" in shardnet("deploy Careless", 1)
 
 
 def test_creation_record_tells_a_deterministic_token_from_a_plain_one(world: World) -> None:
@@ -52,12 +95,10 @@ def test_creation_record_tells_a_deterministic_token_from_a_plain_one(world: Wor
     assert [each.lower() for each in creators] == [DEPLOYER, world.network.accounts[0].lower()]
 
 
-def test_guide_has_a_check_that_a_token_of_token_deploy_passes(world: World, shardnet: Callable[..., str]) -> None:
-    address = re.findall(r"0x[0-9a-fA-F]{40}\b", shardnet("token deploy --from 0 --name Pebble --symbol PBL --supply 1"))[-1]
-    assert world.network.shards[0].rpc("ots_getContractCreator", address)["creator"].lower() != DEPLOYER
-    (code,) = {shard.rpc("eth_getCode", address, "latest") for shard in world.network.shards}
-    assert code != "0x"
-    assert "**A standard token:** compare `eth_getCode` on all shards." in TOKENS
+@pytest.mark.parametrize("options", ["", "--nft", "--nft --royalty 5"])
+def test_token_deploy_uses_the_deterministic_deployer(world: World, shardnet: Callable[..., str], options: str) -> None:
+    address = re.findall(r"0x[0-9a-fA-F]{40}\b", shardnet(f"token deploy --from 0 {options}"))[-1]
+    assert [shard.rpc("ots_getContractCreator", address)["creator"].lower() for shard in world.network.shards] == [DEPLOYER] * 3
 
 
 @pytest.mark.parametrize("hides_supply", [False, True])

@@ -114,11 +114,16 @@ def test_reverts_are_decoded_and_not_blamed_on_the_node(world, token, shardnet, 
     assert "EnforcedPause()" in shardnet(in_guide("token reclaim", token=token.address), 1)
 
 
-def test_send_warns_of_a_receiver_with_a_hook_and_the_guide_pays_it(world, shardnet, project, monkeypatch):
+def test_send_rejects_receivers_that_would_lose_the_tokens_and_the_guide_pays_one_with_a_hook(world, shardnet, project, monkeypatch):
     monkeypatch.chdir(project)
     world.token.on[0].write.mint(world.network.accounts[0], 10**19)
     send = f"token send {world.token.address} --from 0 --to-shard 1 --amount 1 --to"
-    assert "sendAndCall" in shardnet(f"{send} {world.receiver.address}")
+    assert "sendAndCall" in shardnet(f"{send} {world.receiver.address}", 1)
+    assert "has no code on shard 1" in shardnet(f"{send} {world.payer.address}", 1)
+    assert "is the token itself" in shardnet(f"{send} {world.token.address}", 1)
+    assert world.token.on[0].read.sent(1) == 0
+    shardnet(f"{send} {world.payer.address} --allow-loss")
+    assert world.held(1, world.payer) == 10**18
     assert "warning" not in shardnet(f"{send} {world.network.deploy('Sponge', shard=1).address}")
     assert "onTokensReceived" in shardnet(in_guide("sendAndCall", token=world.token.address, receiver=world.receiver.address))
     assert world.receiver.read.accepted() == 5 * 10**18

@@ -85,15 +85,14 @@ def _by_channel(amounts: dict[tuple[int, int], int]) -> list[dict[str, object]]:
 
 
 def _open_everywhere(client: Client, contract: str, shard_count: int) -> tuple[Token, list[int]]:
-    """Return a token and the shards that have it. Raise `UserError` if their code differs, or if one lacks a standard token."""
-    from shardnet.client.token_contract import OwnToken, Token, open_token
+    """Return a token and the shards that have it. Raise `UserError` if their code differs, or if no shard has it."""
+    from shardnet.client.token_contract import Token, open_token
 
     everywhere = list(range(shard_count))
     deployed = list(filter(Token(client, contract).has_code, everywhere))
     asset = open_token(client, contract, min(deployed, default=0))
-    shards = deployed if isinstance(asset, OwnToken) else everywhere
-    asset.require_same_code(shards)
-    return asset, shards
+    asset.require_same_code(deployed or everywhere)
+    return asset, deployed
 
 
 def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:

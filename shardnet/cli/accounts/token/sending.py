@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import UserError
+from primitives.evm.proxies import DELEGATION_PREFIX
 from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
 from shardnet.cli.accounts.token.twins import require_equal_copies
@@ -16,12 +17,12 @@ from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_ne
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
-from shardnet.client.rpc import check_shards
+from shardnet.client.rpc import Client, ShardClient, check_shards
 from shardnet.client.sender import NotCompleted, load_account
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest
 
 if TYPE_CHECKING:
-    pass
+    from shardnet.client.token_contract import Token
 
 
 @click.command(epilog="Example: shardnet token send 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to 1 --amount 2.5 --to-shard 1")
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @shard_of_url("Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")
+@click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although the tokens may then be lost.")
 @wait_option("Only finalized also waits for the tokens to arrive on the other shard.", default="finalized")
 @timeout_option
 @on_network
@@ -44,6 +46,7 @@ def send(
     number: int | None,
     shard: int,
     to_shard: int,
+    allow_loss: bool,
     wait: str,
     timeout: float,
     data_dir: Path,
@@ -79,17 +82,32 @@ def send(
             raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
     elif number is not None:
         asset.require_sendable(shard, number, holder)
+    if not allow_loss:
+        _check_recipient(client, asset, to, shard, to_shard)
     price = asset.quote(shard, to_shard)
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)
     steps = token_steps(client, wanted, timeout)
     if isinstance(asset, OwnToken):
-        if asset.is_hooked(to_shard, to):
-            problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
-            click.echo(f"warning: {problem}: to pay it, call the token's sendAndCall with `send`", err=True)
         steps = _with_way_back(steps, reclaim_command(client.place, contract, holder, shard, to_shard))
     print_steps(steps, as_json)
+
+
+def _check_recipient(client: Client, asset: Token, to: str, shard: int, to_shard: int) -> None:
+    """Raise UserError if tokens that a plain `sendTo` mints to the account `to` on `to_shard` would probably be lost."""
+    from shardnet.client.token_contract import OwnToken
+
+    override = "or add --allow-loss to send anyway"
+    if to.lower() == asset.address.lower():
+        raise UserError(f"{to} is the token itself, which cannot spend tokens: check --to, {override}")
+    here, there = (bytes.fromhex(ShardClient(client, each).call("eth_getCode", to, "latest")[2:]) for each in (shard, to_shard))
+    # An EOA with a delegation keeps its key on every shard.
+    if here and not there and not here.startswith(DELEGATION_PREFIX):
+        raise UserError(f"{to} is a contract on shard {shard}, but has no code on shard {to_shard}: deploy it there first, {override}")
+    if isinstance(asset, OwnToken) and asset.is_hooked(there):
+        problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
+        raise UserError(f"{problem}: call the token's sendAndCall with `send`, {override}")
 
 
 def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:

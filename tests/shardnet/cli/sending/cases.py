@@ -174,7 +174,7 @@ CASES = {
     "deploy": Case(artifact, 2, is_resumable=True),
     "adapter": Case(fixed("erc7786"), 4, is_resumable=True),
     "jobs": Case(held_job, is_resumable=True),
-    "token deploy": Case(fixed("--from 0"), 4, 3),
+    "token deploy": Case(fixed("--from 0"), 2, 1),
     "token send": Case(lambda world: f"{token(world)} --from 0 --to 1 --amount 2 --to-shard 1"),
     "token mint": Case(lambda world: f"{token(world, '--nft')} --from 0 --to 1"),
     "token reclaim": Case(lost_tokens, is_resumable=True),

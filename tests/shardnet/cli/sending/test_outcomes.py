@@ -146,7 +146,7 @@ def test_token_deployment_that_ends_before_the_last_shard_is_finished_by_the_sam
     world.proxy.is_failing = False
     world.proxy.healthy_sends = 99
     assert world.run("token deploy --from 0") == (0, "")
-    assert len(world.proxy.accepted) == 4
+    assert len(world.proxy.accepted) == 2
 
 
 @pytest.mark.parametrize("sender", [SENDER, "0x" + "55" * 20], ids=["signed", "unsigned"])

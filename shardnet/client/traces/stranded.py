@@ -1,30 +1,28 @@
-"""Warns when a constructor leaves ownership, roles or tokens with the deployer contract, which it sees as `msg.sender`.
+"""Detects that a constructor would leave ownership, roles or tokens with the deployer contract, which it sees as `msg.sender`.
 
-Only the outcome counts: a constructor that passes everything on gets no warning. Standard events show most cases. Without them, the check
-looks for the deployer's address in the new storage and code.
+Only the outcome counts: a constructor may take everything and pass it on. Standard events show most cases. Without them, the check looks
+for the deployer's address in the new storage and code. The kit's `src/stranded.js` makes the same check.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterator
 from functools import cache
 from typing import Any
 
 from primitives.errors import UserError
 from primitives.hashing import keccak256
+from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER
-from shardnet.client.deployment import Deployment
 from shardnet.client.format import with_checksum
-from shardnet.client.rpc import Client, ShardClient
-from shardnet.client.sent.guard import handling
-from shardnet.client.tracker import ADVICE, Step
+from shardnet.client.rpc import CallRefused, ShardClient
 
 MAPPING_SLOTS_MAX = 512
 """Number of storage slots, from 0, that are tried as the place of a mapping with the deployer as a key."""
 _ADDRESS = bytes.fromhex(DEPLOYER[2:])
 _WORD = _ADDRESS.rjust(32, b"\0")
+_CALLS = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
 _STATE_DIFF = {"tracer": "prestateTracer", "tracerConfig": {"diffMode": True}}
 _EVENTS: dict[bytes, str] = {
     keccak256(signature.encode()): signature.partition("(")[0]
@@ -40,36 +38,50 @@ _EVENTS: dict[bytes, str] = {
 }
 
 
-def with_warnings(steps: Iterable[Step], client: Client, deployment: Deployment) -> Iterator[Step]:
-    """Yield the steps of a deployment, and each distinct warning once. All shards are checked, because constructors may differ by shard."""
-    warned = set()
-    for step in steps:
-        yield step
-        if step.name != "deployed" or step.details["address"] != deployment.address:
-            continue
-        problem = None
-        with suppress(UserError), handling(UserError):  # The deployment has succeeded, even if the node refuses to trace it.
-            problem = _problem(ShardClient(client, int(str(step.details["shard"]))), str(step.details["hash"]), deployment)
-        if problem and problem not in warned:
-            warned.add(problem)
-            cause = f"the constructor of {deployment.contract.name} {problem}"
-            remedy = "take your account as a constructor argument in place of msg.sender, and deploy again"
-            yield Step(ADVICE, f"warning: {cause}, which is its msg.sender and which nobody controls: {remedy}")
+def require_no_loss(rpc: ShardClient, call: dict[str, str], name: str, option: str) -> None:
+    """Raise UserError if a `call` of the deployer contract would leave something with it, or if the node cannot tell.
+
+    `name` is the name of the new contract, and `option` is how the user turns this check off.
+    """
+    try:
+        problem = _find_stranded(rpc, call)
+    except CallRefused as error:
+        if error.is_temporary:
+            raise
+        cause = f"the node cannot trace the constructor of {name} ({error.message})"
+        raise UserError(printable(f"{cause}: check that it gives nothing to its msg.sender, and pass {option}")) from None
+    if problem:
+        cause = f"the constructor of {name} would {problem}, which is its msg.sender and which nobody controls"
+        raise UserError(printable(f"{cause}: take your account as a constructor argument instead, or pass {option}"))
 
 
-def _problem(rpc: ShardClient, transaction_hash: str, deployment: Deployment) -> str | None:
-    """Return a clause that says what the constructor has left with the deployer, or None."""
+def _find_stranded(rpc: ShardClient, call: dict[str, str]) -> str | None:
+    """Simulate a `call` of the deployer contract. Return a clause that says what the constructor would leave with it, or None."""
     holdings = _Holdings()
-    for log in (rpc.call("eth_getTransactionReceipt", transaction_hash) or {}).get("logs", ()):
+    for log in _logs(rpc.call("debug_traceCall", call, "latest", _CALLS)):
         holdings.apply(log)
     deployer = f"the deployer contract {with_checksum(DEPLOYER)}"
     if held := holdings.names():
-        return f"gave {' and '.join(held).replace(' and', ',', max(len(held) - 2, 0))} to {deployer}"
-    if _ADDRESS in deployment.creation:  # The contract names the deployer on purpose.
+        return f"give {' and '.join(held).replace(' and', ',', max(len(held) - 2, 0))} to {deployer}"
+    if _ADDRESS in bytes.fromhex(call["data"][2:]):  # The contract names the deployer on purpose.
         return None
-    changed = rpc.call("debug_traceTransaction", transaction_hash, _STATE_DIFF)["post"]
+    changed = rpc.call("debug_traceCall", call, "latest", _STATE_DIFF)["post"]
     is_stored = any(_stores_deployer(account) for address, account in changed.items() if address not in holdings.offered)
-    return f"stored the address of {deployer}" if is_stored else None
+    return f"store the address of {deployer}" if is_stored else None
+
+
+def _logs(frame: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield the logs of a call tree in the order of their emission. A log's position is the number of calls that come before it."""
+    calls = frame.get("calls", [])
+    done = 0
+    for log in frame.get("logs", ()):
+        position = int(log["position"], 16)
+        for inner in calls[done:position]:
+            yield from _logs(inner)
+        done = position
+        yield log
+    for inner in calls[done:]:
+        yield from _logs(inner)
 
 
 class _Holdings:
