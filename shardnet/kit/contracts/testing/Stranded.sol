@@ -16,8 +16,9 @@ library Stranded {
             && read(created, abi.encodeWithSignature("pendingOwner()")) == 0;
         require(
             !isOwner && holdings(created, Genesis.DEPLOYER) == holdings(created, NOBODY),
-            "the constructor gives ownership, a role or tokens to the deployer contract, which is its msg.sender and which nobody controls: "
-            "take your account as a constructor argument instead, or call deployEverywhere(code, salt, true) to allow the loss"
+            "the constructor gives ownership, a role or tokens to the deployer contract, which is its msg.sender "
+            "and which nobody controls: take your account as a constructor argument instead, "
+            "or call deployEverywhere(code, salt, true) to allow the loss"
         );
     }
 
