@@ -7,15 +7,17 @@ import { DEPLOYER } from "./system.js";
 const MAPPING_SLOTS_MAX = 512;
 const DIGITS = DEPLOYER.slice(2).toLowerCase();
 const WORD = BigInt(DEPLOYER);
-const EVENTS = new Map([
-  "OwnershipTransferred(address,address)",
-  "OwnershipTransferStarted(address,address)",
-  "RoleGranted(bytes32,address,address)",
-  "RoleRevoked(bytes32,address,address)",
-  "Transfer(address,address,uint256)",
-  "TransferSingle(address,address,address,uint256,uint256)",
-  "TransferBatch(address,address,address,uint256[],uint256[])",
-].map((signature) => [toEventSelector(signature), signature.split("(")[0]]));
+const EVENTS = new Map(
+  [
+    "OwnershipTransferred(address,address)",
+    "OwnershipTransferStarted(address,address)",
+    "RoleGranted(bytes32,address,address)",
+    "RoleRevoked(bytes32,address,address)",
+    "Transfer(address,address,uint256)",
+    "TransferSingle(address,address,address,uint256,uint256)",
+    "TransferBatch(address,address,address,uint256[],uint256[])",
+  ].map((signature) => [toEventSelector(signature), signature.split("(")[0]]),
+);
 
 let mappingEntries;
 
@@ -50,7 +52,11 @@ function* logsOf({ calls = [], logs = [] }) {
 /** Update the deployer's holdings with one log. */
 function apply({ owned, offered, roles, tokens }, { address, topics, data }) {
   const contract = address.toLowerCase();
-  const words = (concat([...topics, data]).slice(66).match(/.{64}/g) ?? []).map((digits) => BigInt(`0x${digits}`));
+  const words = (
+    concat([...topics, data])
+      .slice(66)
+      .match(/.{64}/g) ?? []
+  ).map((digits) => BigInt(`0x${digits}`));
   const include = (set, member, isIncluded) => (isIncluded ? set.add(member) : set.delete(member));
   const move = (from, to, amount = 0n) => {
     if (to === WORD) tokens.set(contract, (tokens.get(contract) ?? 0n) + amount);
@@ -87,8 +93,14 @@ function apply({ owned, offered, roles, tokens }, { address, topics, data }) {
 /** Return whether a changed account has the deployer in an immutable, in a storage word or as the key of a mapping. */
 function storesDeployer({ code = "0x", storage = {} }) {
   // Solidity hashes the key first, and Vyper the mapping's slot.
-  mappingEntries ??= new Set(Array.from({ length: MAPPING_SLOTS_MAX }, (_, slot) => toHex(slot, { size: 32 }))
-    .flatMap((slot) => [keccak256(concat([pad(DEPLOYER), slot])), keccak256(concat([slot, pad(DEPLOYER)]))]));
-  return [code, ...Object.values(storage)].some((content) => content.includes(DIGITS))
-    || Object.keys(storage).some((slot) => mappingEntries.has(slot));
+  mappingEntries ??= new Set(
+    Array.from({ length: MAPPING_SLOTS_MAX }, (_, slot) => toHex(slot, { size: 32 })).flatMap((slot) => [
+      keccak256(concat([pad(DEPLOYER), slot])),
+      keccak256(concat([slot, pad(DEPLOYER)])),
+    ]),
+  );
+  return (
+    [code, ...Object.values(storage)].some((content) => content.includes(DIGITS)) ||
+    Object.keys(storage).some((slot) => mappingEntries.has(slot))
+  );
 }

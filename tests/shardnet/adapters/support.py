@@ -99,7 +99,7 @@ def send_oft(token: Contract, eid: int, to: str, amount: int, options=None, comp
 def hyperlane_router(network: Network, version: str, name: str, shard: int, args: list, initial: list) -> Contract:
     """Deploy published bytecode behind Hyperlane's proxy, and initialize it for account 0 without a hook or a security module."""
     artifact = PUBLISHED / version / f"{name}.json"
-    logic = network.deploy(artifact, args, shard=shard)
+    logic = network.deploy(artifact, args, shard=shard, allow_loss=True)  # Only the proxy's owner matters.
     proxy = network.deploy(PUBLISHED / version / "TransparentUpgradeableProxy.json", [logic, PROXY_ADMIN, b""], shard=shard)
     router = network.contract_at(artifact, proxy.address).on[shard]
     router.write.initialize(*initial, NOBODY, NOBODY, network.accounts[0])

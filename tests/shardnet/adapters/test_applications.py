@@ -63,7 +63,7 @@ def test_openzeppelin_erc7786_bridge(network):
 
 def test_published_bytecode_with_immutables_is_recognized_without_its_runtime_code(network):
     artifacts = [read_artifact(PUBLISHED / "5.8.0" / f"{name}.json") for name in ("HypERC20", "HypERC4626", "HypERC20Collateral")]
-    router = network.deploy(artifacts[0], [18, network.adapter("hyperlane")], shard=0)
+    router = network.deploy(artifacts[0], [18, network.adapter("hyperlane")], shard=0, allow_loss=True)
     code = bytes.fromhex(network.shards[0].rpc("eth_getCode", router.address, "latest")[2:])
     assert code not in artifacts[0].creation_code
     assert [each.likeness(code) for each in artifacts] == [1, 0, 0]

@@ -93,8 +93,8 @@ VIEM = """
 import { readFileSync } from "node:fs";
 import { createWalletClient, http } from "viem";
 import { deployEverywhere } from "./kit/src/deploy.js";
-const { urls, account, codes } = JSON.parse(readFileSync(0));
-const clients = urls.map((url) => createWalletClient({ account, transport: http(url), pollingInterval: 20 }));
+const { shards, account, codes } = JSON.parse(readFileSync(0));
+const clients = shards.map(([id, url]) => createWalletClient({ account, chain: { id }, transport: http(url), pollingInterval: 20 }));
 const deploy = (code, options) => deployEverywhere(clients, { abi: [], bytecode: code }, options)
   .then(() => null, (error) => error.message);
 const errors = [];
@@ -123,7 +123,9 @@ def test_viem_rejects_the_same_constructors(network, tmp_path):
     (tmp_path / "node_modules").symlink_to(PACKAGES)
     codes, problems = zip(*CONSTRUCTORS.values(), strict=True)
     before = nonces(network)
-    given = json.dumps({"urls": [shard.url for shard in network.shards], "account": network.accounts[0], "codes": codes})
+    given = json.dumps(
+        {"shards": [(shard.chain_id, shard.url) for shard in network.shards], "account": network.accounts[0], "codes": codes}
+    )
     command = ["node", "--input-type=module", "--eval", VIEM]
     errors, allowed = json.loads(subprocess.check_output(command, cwd=tmp_path, input=given, text=True, timeout=HANG_TIMEOUT_SECONDS))
     found = [error and error.removeprefix("The constructor would ").partition(" the deployer contract")[0] for error in errors]

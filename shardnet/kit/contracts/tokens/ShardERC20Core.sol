@@ -53,7 +53,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         _requireRefundable(msg.sender);
         _depart(shard, to, amount);
         // No foreign code may run between this line and the send. A `reclaim` from there would overtake the transfer that it counts.
-        sentBy[shard][msg.sender] += amount;
+        unchecked { sentBy[shard][msg.sender] += amount; }
         bytes memory message = abi.encodeCall(this.receiveTransfer, (msg.sender, to, amount));
         id = OUTBOX.send{value: msg.value}(shard, address(this), 0, _mintGas(), msg.sender, message);
         emit SentTo(id, shard, msg.sender, to, amount);

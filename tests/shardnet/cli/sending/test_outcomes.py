@@ -140,7 +140,7 @@ def test_delegation_reports_both_transactions_and_the_command_that_finishes_it(w
 
 @pytest.mark.long
 def test_token_deployment_that_ends_before_the_last_shard_is_finished_by_the_same_command(world):
-    world.proxy.healthy_sends = 1
+    world.proxy.loses_response = True
     world.proxy.is_outage = True
     assert "does only what is missing" in world.run("token deploy --from 0")[1]
     world.proxy.is_failing = False

@@ -76,7 +76,7 @@ export async function sendOft(token, eid, to, options, compose, account) {
 /** Deploy published bytecode behind Hyperlane's proxy, and initialize it for account 0 without a hook or a security module. */
 export async function hyperlaneRouter(net, version, name, shard, args, initial) {
   const published = (contract) => readArtifact(`published/${version}/${contract}.json`);
-  const logic = await net.deploy(published(name), { args, shard });
+  const logic = await net.deploy(published(name), { args, shard, allowLoss: true }); // Only the proxy's owner matters.
   const { address } = await net.deploy(published("TransparentUpgradeableProxy"), { args: [logic.address, PROXY_ADMIN, "0x"], shard });
   const router = getContract({ address, abi: logic.abi, client: net.shards[shard] });
   await router.write.initialize([...initial, zeroAddress, zeroAddress, net.accounts[0].address]);
