@@ -96,7 +96,7 @@ class Execution(Record, kw_only=True):
     """The gas used, as in a transaction receipt."""
     error: str | None = None
     """The cause of a failure, such as `execution reverted` or `out of gas`, or null after a success. It starts with `not run` if the
-    destination skipped a message's call."""
+    destination did not execute a message's call, for example because the contract is missing."""
     revert_data: Data | None = None
     """The first 1,024 bytes of the revert data, or null if `error` is null."""
     revert_reason: str | None = None

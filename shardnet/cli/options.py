@@ -365,9 +365,6 @@ def shard_of_url(help: str, flag: str = "--shard") -> Callable[[Command], Comman
     return click.option(flag, "shard", type=SHARD, default=0, callback=take_url_shard, show_default="that of --rpc, or 0", help=help)
 
 
-shard_or_zero = shard_of_url
-
-
 def print_json(value: object) -> None:
     """Print a value as one line of JSON."""
     click.echo(json.dumps(value))

@@ -40,9 +40,6 @@ def take_url_shard(context: click.Context, option: click.Parameter, shard: int |
     return named
 
 
-warn_of_url_shard = take_url_shard
-
-
 def require_known_shard() -> None:
     """Raise the error that kept `take_url_shard` from finding the shard. Otherwise a node that is back would get the default."""
     if (error := click.get_current_context().meta.get(_FAILURE_KEY)) is not None:

@@ -64,7 +64,7 @@ def _hold_message(dev: Dev) -> Iterator[tuple[str, Any]]:
 def _fail_message(dev: Dev) -> Any:
     """Hold a call to another shard, and skip it. Return the result of `dev_failMessage`."""
     dev("dev_holdMessages", True)
-    sent = command("send", "--from", "0", "--to", BOB, "--to-shard", "1", "--data", "0x01", "--gas", "80000", "--rpc", dev.url)
+    sent = command("send", "--from", "0", "--to", BOB, "--to-shard", "1", "--gas", "80000", "--rpc", dev.url)
     assert sent.code == 0, sent.lines
     result = dev("dev_failMessage", 0, 1, "skip")
     dev("dev_holdMessages", False)

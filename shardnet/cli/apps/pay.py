@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from shardnet.cli.option_types import Host
-from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_or_zero
+from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
@@ -33,7 +33,7 @@ STOP_TIMEOUT_SECONDS = 5.0
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address to listen on.")
-_SHARD = shard_or_zero("Shard where the account has its coins.")
+_SHARD = shard_of_url("Shard where the account has its coins.")
 _TOWER = click.option("--tower", metavar="URL", default="", help="Watchtower that protects the payments while this command is not running.")
 
 
