@@ -54,7 +54,7 @@ def test_unsampled_committees_include_every_validator_on_every_shard():
 def test_committees_keep_most_members_between_epochs_while_shards_progress():
     network = make_network()
     before, instances = [committee_of(network.state, shard) for shard in (0, 1)], set()
-    for _ in range(20 * EPOCH):
+    for _ in range(40 * EPOCH):
         network.extend(*(network.crosslink(shard, parent_beacon_block_root=network.root) for shard in (0, 1)))
         now = [committee_of(network.state, shard) for shard in (0, 1)]
         assert all(len(indices(was) & indices(new)) >= 3 for was, new in zip(before, now, strict=True))

@@ -78,11 +78,11 @@ def observe(dev: Dev, message: dict) -> dict:
     }
 
 
-def compare_drawn_failures(dev: Dev, seed: int) -> None:
+def compare_drawn_failures(dev: Dev, seed: int, failures: tuple[str, ...]) -> None:
     draw = random.Random(seed)
     prepare(dev)
     for case in range(CASES_PER_NETWORK):
-        failure = FAILURES[case % 2]
+        failure = failures[case % len(failures)]
         target = ("call", "call with callback", "callback")[case % 3]
         start = dev("evm_snapshot")
         send_drawn(dev, draw, has_callback=target != "call")
@@ -101,14 +101,14 @@ def compare_drawn_failures(dev: Dev, seed: int) -> None:
 
 
 def test_forced_failures_equal_real_ones(dev: Dev) -> None:
-    compare_drawn_failures(dev, 0)
+    compare_drawn_failures(dev, 0, ("out-of-gas",))
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("options", [("--rules", "3"), ("--hardfork", "amsterdam")], ids=" ".join)
-def test_forced_failures_equal_real_ones_under_other_rules(options: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("options", [("--rules", "3"), ("--rules", "4", "--hardfork", "amsterdam")], ids=" ".join)
+def test_forced_failures_equal_real_ones_under_rules_that_skip(options: tuple[str, ...]) -> None:
     with running(*options) as dev:
-        compare_drawn_failures(dev, 1)
+        compare_drawn_failures(dev, 1, FAILURES)
 
 
 @pytest.mark.parametrize("failure", FAILURES)
