@@ -29,7 +29,8 @@ READY_MADE = ("token", "nft", "token_v1", "nft_v1")
 `python -m tools.build_tokens`.
 """
 LIBRARY = HERE / "kit"
-LIBRARY_MODULES = ("aliases", "cash", "interest", "loan_buckets", "loans", "owner_fee", "purse", "rounding", "shares", "trie")
+_VAULT_MODULES = ("cash", "interest", "loan_buckets", "loans", "owner_fee")
+LIBRARY_MODULES = (*_VAULT_MODULES, "aliases", "library_purse", "purse", "rounding", "shares", "trie")
 """Names of the sources in shard/contracts/kit that contracts import, without their version suffix. They cannot be deployed."""
 LIBRARY_CONTRACTS = tuple(sorted(file.stem for file in LIBRARY.glob("*.vy") if file.stem.partition("_v")[0] not in LIBRARY_MODULES))
 """Names of the deployable contracts in shard/contracts/kit."""

@@ -7,7 +7,7 @@
 """
 
 from ethereum.ercs import IERC20
-import purse_v2 as purse
+import library_purse as purse
 import rounding
 
 SPREAD_SECONDS_MAX: constant(uint256) = 2_592_000

@@ -3,16 +3,29 @@
 """
 @title A treasury of coins and ERC-20 tokens, governed by the holders of a voting token.
 @notice Holders lock tokens to vote. Each lock is a ticket, which can vote only on later proposals, so tokens borrowed for one proposal
-        come too late. A proposal that has passed is paid after a delay.
+        come too late. A proposal that has passed is paid after a delay, and expires if nobody executes it.
+        All votes take place on the home shard. The DAO's twins on other shards forward their income there. A plain ERC-20 cannot move, so
+        a twin pays it out when a proposal on the home shard says so.
 @dev The treasury is whatever the contract holds, except for locked tokens and for grants that wait to be withdrawn. It is computed from
      balances, because token transfers and coins from another shard run no code here. The zero address as an asset means coins.
 """
 
-from ethereum.ercs import IERC20
-import purse_v2 as purse
+import library_purse as purse
+import token_support
 
 initializes: purse
 exports: purse.owed
+
+interface Outbox:
+    def transfer(shard: uint32, to: address): payable
+    def send(shard: uint32, to: address, amount: uint256, gasLimit: uint64, refundTo: address, data: Bytes[132]): payable
+    def quote(shard: uint32, gasLimit: uint64) -> uint256: view
+
+interface Inbox:
+    def aliasOf(shard: uint32, account: address) -> address: pure
+
+interface Token:
+    def sendTo(shard: uint32, to: address, amount: uint256) -> bytes32: payable
 
 event Proposed:
     number: indexed(uint256)
@@ -25,6 +38,11 @@ event Proposed:
 event ProposedInToken:
     number: indexed(uint256)
     asset: indexed(address)
+
+# Follows `Proposed` if a twin on another shard is to pay.
+event ProposedOnShard:
+    number: indexed(uint256)
+    shard: indexed(uint32)
 
 event Voted:
     number: indexed(uint256)
@@ -53,7 +71,16 @@ struct Proposal:
 
 COINS: constant(address) = empty(address)
 SECONDS_MAX: constant(uint256) = 31_536_000
+# The time after the delay in which a passed proposal can be executed: 14 days.
+EXECUTION_SECONDS: constant(uint256) = 1_209_600
+# The gas limit of `receiveGrant`, which is about twice what it uses.
+GRANT_GAS: constant(uint64) = 250_000
+OUTBOX: constant(Outbox) = Outbox(0x0000000000000000000000000000000000005A01)
+INBOX: constant(Inbox) = Inbox(0x0000000000000000000000000000000000005a02)
+DETERMINISTIC_DEPLOYER: constant(address) = 0x4e59b44847b379578588920cA78FbF26c0B4956C
 
+IS_HOME: immutable(bool)
+homeShard: public(immutable(uint32))
 token: public(immutable(address))
 # The price of a proposal in wei. It goes to the treasury.
 fee: public(immutable(uint256))
@@ -74,15 +101,31 @@ ticketCount: public(uint256)
 tickets: public(HashMap[uint256, Ticket])
 proposalCount: public(uint256)
 proposals: public(HashMap[uint256, Proposal])
+# The shard that pays each proposal. Only that shard sets the proposal's `isPaid`.
+shardOf: public(HashMap[uint256, uint32])
 hasVoted: public(HashMap[uint256, HashMap[uint256, bool]])
 
 
 @deploy
-def __init__(_token: address, _fee: uint256, voting_seconds: uint256, delay_seconds: uint256, quorum_bp: uint256, quorum_min: uint256):
+def __init__(
+    _token: address, _fee: uint256, voting_seconds: uint256, delay_seconds: uint256, quorum_bp: uint256, quorum_min: uint256, home: uint32
+):
     """
     @param quorum_min The smallest stake that may spend the treasury, in the token's smallest unit. Choose it from the token's supply on
            all shards together, which the contract cannot read.
+    @param home The shard on which holders vote. The voting token must exist there.
     """
+    # Outbox knows every chain except this one, and the beacon chain is the last. A chain without shards has no Outbox.
+    is_elsewhere: bool = self._is_other_chain(home)
+    if is_elsewhere:
+        assert self._is_other_chain(home + 1) or self._is_other_chain(home + 2), "the home shard does not exist"
+        # After a plain CREATE, this address may stay empty on the home shard, or belong to another contract.
+        assert msg.sender == DETERMINISTIC_DEPLOYER, "deploy on the home shard, or use `shardnet deploy`"
+    else:
+        assert self._is_other_chain(home + 1) or not OUTBOX.address.is_contract, "the home shard does not exist"
+        assert _token.is_contract, "the voting token must exist on the home shard"
+    IS_HOME = not is_elsewhere
+    homeShard = home
     assert _token != empty(address), "no token"
     assert 0 < voting_seconds and voting_seconds <= SECONDS_MAX and delay_seconds <= SECONDS_MAX, "a vote of 1 second to a year"
     assert quorum_bp <= 10_000, "a quorum above all votes"
@@ -108,9 +151,28 @@ def __default__():
 @payable
 def fill():
     """
-    @notice Adds coins to the treasury, and emits `Moved`.
+    @notice Adds coins to the treasury, and emits `Moved`. A twin forwards them to the home shard.
     """
     purse._note(convert(b"treasury", bytes32), msg.sender, self, COINS, msg.value)
+    if not IS_HOME:
+        extcall OUTBOX.transfer(homeShard, self, value=msg.value)
+
+
+@external
+@payable
+@nonreentrant
+def sendHome(asset: address):
+    """
+    @notice Forwards a twin's coins, or a cross-shard token, to the home shard. For a token, attach the fee that its `quoteTo` returns.
+            The unused part of the fee goes to the treasury.
+    """
+    assert not IS_HOME, "this is the home shard"
+    amount: uint256 = self._treasury(asset)
+    assert amount > 0, "nothing to send"
+    if asset == COINS:
+        extcall OUTBOX.transfer(homeShard, self, value=amount)
+    else:
+        extcall Token(asset).sendTo(homeShard, self, amount, value=msg.value)
 
 
 @external
@@ -119,6 +181,7 @@ def lock(amount: uint256) -> uint256:
     """
     @notice Locks the caller's tokens as votes. Returns the ticket's number.
     """
+    assert IS_HOME, "vote on the home shard"
     assert amount > 0, "nothing to lock"
     purse._pull(token, amount)
     self.ticketCount += 1
@@ -141,7 +204,6 @@ def unlock(number: uint256, to: address):
     ticket: Ticket = self.tickets[number]
     assert ticket.owner == msg.sender, "not the ticket's owner"
     assert block.timestamp >= ticket.until, "it has voted on a proposal that is open"
-    assert to != empty(address), "no receiver"
     self.tickets[number] = empty(Ticket)
     self.lockedTotal -= ticket.amount
     if ticket.since == block.timestamp:
@@ -152,13 +214,14 @@ def unlock(number: uint256, to: address):
 
 @external
 @payable
-def propose(to: address, amount: uint256, text: String[256], asset: address = COINS) -> uint256:
+def propose(to: address, amount: uint256, text: String[256], asset: address = COINS, shard: uint32 = homeShard) -> uint256:
     """
     @notice Proposes a payment from the treasury, in coins or in the token `asset`. Attach the fee. Returns the proposal's number.
+    @param shard The shard whose twin holds the token and pays it, to an address on that shard.
     """
+    assert IS_HOME, "vote on the home shard"
     assert msg.value == fee, "attach the fee"
-    assert to != empty(address), "no receiver"
-    assert to != self, "the treasury cannot pay itself"
+    purse._check_receiver(to)
     if fee > 0:
         log purse.Paid(stream=convert(b"proposal fee", bytes32), payer=msg.sender, payee=self, token=COINS, amount=fee)
     self.proposalCount += 1
@@ -171,6 +234,9 @@ def propose(to: address, amount: uint256, text: String[256], asset: address = CO
     log Proposed(number=self.proposalCount, proposer=msg.sender, to=to, amount=amount, text=text)
     if asset != COINS:
         log ProposedInToken(number=self.proposalCount, asset=asset)
+    self.shardOf[self.proposalCount] = shard
+    if shard != homeShard:
+        log ProposedOnShard(number=self.proposalCount, shard=shard)
     return self.proposalCount
 
 
@@ -195,20 +261,37 @@ def vote(number: uint256, ticket: uint256, isInFavour: bool):
 
 
 @external
+@payable
 @nonreentrant
 def execute(number: uint256):
     """
-    @notice Credits a passed proposal's payment to its receiver, who can then withdraw it. Anybody can call this after the delay.
-    @dev It must not run during a token transfer of `lock`, `unlock` or `withdraw`, when the balance does not match the totals.
+    @notice Credits a passed proposal's payment to its receiver, who can then withdraw it. Anybody can call this between the end of the
+            delay and the proposal's expiry. Attach `executionFee`.
+    @dev A payment on another shard takes a message, which can fail. So it can be sent again, and the twin pays only once.
     """
     proposal: Proposal = self.proposals[number]
     assert self._has_passed(proposal), "it has not passed"
     assert block.timestamp >= proposal.closes + delaySeconds, "the delay is not over"
-    assert not proposal.isPaid, "paid already"
-    assert proposal.amount <= self._treasury(proposal.asset), "the treasury has less"
-    self.proposals[number].isPaid = True
-    self.owedTotal[proposal.asset] += proposal.amount
-    purse._credit(convert(b"grant", bytes32), self, proposal.to, proposal.asset, proposal.amount)
+    assert block.timestamp < proposal.closes + delaySeconds + EXECUTION_SECONDS, "the proposal has expired"
+    shard: uint32 = self.shardOf[number]
+    if shard == homeShard:
+        assert msg.value == 0, "attach no coins"
+        self._grant(number, proposal.to, proposal.asset, proposal.amount)
+        return
+    data: Bytes[132] = abi_encode(
+        number, proposal.to, proposal.asset, proposal.amount, method_id=method_id("receiveGrant(uint256,address,address,uint256)")
+    )
+    extcall OUTBOX.send(shard, self, 0, GRANT_GAS, msg.sender, data, value=msg.value)
+
+
+@external
+@nonreentrant
+def receiveGrant(number: uint256, to: address, asset: address, amount: uint256):
+    """
+    @notice Credits a payment that the home shard has decided. Only the DAO on that shard can call this.
+    """
+    assert not IS_HOME and msg.sender == staticcall INBOX.aliasOf(homeShard, self), "only the DAO on the home shard"
+    self._grant(number, to, asset, amount)
 
 
 @external
@@ -216,20 +299,24 @@ def execute(number: uint256):
 def withdraw(account: address, asset: address, to: address) -> uint256:
     """
     @notice Pays an account's grants, and returns the amount. The account chooses the receiver. Others can only have a contract paid.
-    @dev An account without code may be an alias. Coins on an alias go to the refund address of its next message, which a stranger may send.
     """
-    assert to != empty(address), "no receiver"
-    assert to == account or msg.sender == account, "only the account names another receiver"
-    assert account.is_contract or msg.sender == account, "only the account can withdraw"
-    amount: uint256 = purse.owed[account][asset]
-    assert amount > 0, "nothing to withdraw"
-    purse.owed[account][asset] = 0
-    self.owedTotal[asset] -= amount
-    purse._give(asset, to, amount)
+    self.owedTotal[asset] -= purse.owed[account][asset]
+    amount: uint256 = purse._withdraw(account, asset, to)
     if asset != COINS:
         # Some tokens have a second address, under which the locked tokens would look like treasury.
-        assert staticcall IERC20(token).balanceOf(self) >= self.lockedTotal, "locked tokens cannot be paid out"
+        assert purse._held(token) >= self.lockedTotal, "locked tokens cannot be paid out"
     return amount
+
+
+@external
+@view
+def executionFee(number: uint256) -> uint256:
+    """
+    @notice Returns the wei that `execute` needs in this block. That is zero unless another shard pays the proposal.
+    """
+    if self.shardOf[number] == homeShard:
+        return 0
+    return staticcall OUTBOX.quote(self.shardOf[number], GRANT_GAS)
 
 
 @external
@@ -248,9 +335,27 @@ def hasPassed(number: uint256) -> bool:
 
 
 @internal
+def _grant(number: uint256, to: address, asset: address, amount: uint256):
+    """
+    Credits a proposal's payment, once. It must not run during a token transfer, when the balance does not match the totals.
+    """
+    assert not self.proposals[number].isPaid, "paid already"
+    assert amount <= self._treasury(asset), "the treasury has less"
+    self.proposals[number].isPaid = True
+    self.owedTotal[asset] += amount
+    purse._credit(convert(b"grant", bytes32), self, to, asset, amount)
+
+
+@internal
+@view
+def _is_other_chain(number: uint32) -> bool:
+    return OUTBOX.address.is_contract and token_support._is_other_chain(convert(number, uint256))
+
+
+@internal
 @view
 def _treasury(asset: address) -> uint256:
-    held: uint256 = self.balance if asset == COINS else staticcall IERC20(asset).balanceOf(self)
+    held: uint256 = purse._held(asset)
     reserved: uint256 = self.owedTotal[asset]
     if asset == token:
         reserved += self.lockedTotal

@@ -6,7 +6,7 @@
         collateral is the client's. The leaf follows from the beacon chain's randomness in a block that is fixed in advance.
 """
 
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -66,6 +66,7 @@ def offer(
     @notice Offers a deal to a provider. Attach the price of all periods. Returns the deal's number.
     """
     assert provider != empty(address), "no provider"
+    purse._check_receiver(provider)
     assert 0 < leaves and leaves <= 2 ** DEPTH_MAX, "1 to 2**32 leaves"
     assert 0 < price and price <= 2 ** 128 and collateral <= 2 ** 128, "a price of 1 to 2**128"
     assert 2 <= periodBlocks and periodBlocks <= HISTORY // 2, "a period of 2 to 4,095 blocks"

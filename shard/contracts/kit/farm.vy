@@ -7,7 +7,7 @@
 @dev No amount is derived from the farm's balance. So both tokens may be the same, and a donation changes nobody's reward.
 """
 
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -58,6 +58,8 @@ positions: HashMap[address, Position]
 @deploy
 def __init__(stake_token: address, reward_token: address, _owner: address, fee_receiver: address, fee_bp: uint256):
     assert _owner != empty(address) and fee_receiver != empty(address), "no owner or no fee receiver"
+    purse._check_receiver(_owner)
+    purse._check_receiver(fee_receiver)
     assert fee_bp <= FEE_BP_MAX, "the fee exceeds 50 %"
     stakeToken = stake_token
     rewardToken = reward_token
@@ -106,7 +108,6 @@ def unstake(amount: uint256, to: address):
     """
     @notice Sends some or all of the caller's stake to `to`. It only credits the reward, so a failing reward token cannot block it.
     """
-    assert to != empty(address) and to != self, "no receiver"
     assert 0 < amount and amount <= self.positions[msg.sender].staked, "the amount is zero or exceeds the stake"
     self._claim(msg.sender)
     self.positions[msg.sender].staked -= amount

@@ -2,14 +2,13 @@
 # pragma evm-version prague
 """
 @title Collects pledges for one project, and pays them out in milestones that the backers approve.
-@notice A review period follows the deadline. During it, nobody can pledge or approve, and every backer can leave with its whole pledge.
-        So backers see all votes before they are bound by them. If the goal is missed, or a milestone is not approved in time, each backer
-        gets its share of the remaining funds back. Nobody can block that.
-@dev A majority is always measured against the pledges at the deadline. Otherwise, a backer who left in the last second of the review
-     could turn a late pledge into a majority over those who stayed.
+@notice An approval releases only the approver's own share of a milestone, and only once a majority has approved that milestone. So no
+        majority can spend another backer's pledge. Whatever a backer has not released is refunded at the end, and nobody can block that.
+        A review period follows the deadline. During it, nobody can pledge or approve, and every backer can leave with its whole pledge.
+@dev A majority is always measured against the pledges at the deadline, so that a backer who leaves gives nobody more weight.
 """
 
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -44,12 +43,15 @@ patienceSeconds: public(immutable(uint256))
 
 # Each milestone's weight in the payout.
 parts: public(DynArray[uint256, MILESTONES_MAX])
-partsLeft: uint256
-# The next milestone to approve, and the time at which the previous one was approved.
+# The sum of the weights before each milestone, followed by the sum of all.
+partsBefore: DynArray[uint256, MILESTONES_MAX + 1]
+# The first milestone without a majority, and the time at which the previous one got its majority.
 milestone: public(uint256)
 since: public(uint256)
 approvals: public(HashMap[uint256, uint256])
 hasApproved: public(HashMap[uint256, HashMap[address, bool]])
+# The approvers' shares of the current milestone, which its majority will release.
+pending: uint256
 
 pledges: public(HashMap[address, uint256])
 # The sum of all pledges. It does not change after the deadline.
@@ -69,13 +71,17 @@ def __init__(
     @param review_seconds The time after the deadline in which backers can still leave.
     """
     assert _creator != empty(address), "no creator"
+    purse._check_receiver(_creator)
     assert 0 < _goal and _goal <= PLEDGES_MAX, "a goal of 1 to 2**112"
     assert open_seconds <= SECONDS_MAX and patience_seconds <= SECONDS_MAX, "ten years at most"
     assert 0 < review_seconds and review_seconds <= SECONDS_MAX, "a review of 1 second to ten years"
     assert len(_parts) > 0, "no milestones"
+    total: uint256 = 0
+    self.partsBefore.append(total)
     for part: uint256 in _parts:
         assert 0 < part and part < 2 ** 64, "a part is 1 or more"
-        self.partsLeft += part
+        total += part
+        self.partsBefore.append(total)
     self.parts = _parts
     creator = _creator
     money = _money
@@ -117,32 +123,38 @@ def leave() -> uint256:
 @external
 def approve(current: uint256):
     """
-    @notice Approves the current milestone, counted from 0, with the caller's pledge. Once more than half of `pledgesTotal` has approved,
-            the creator can withdraw the milestone's part.
+    @notice Approves a milestone, counted from 0. Once more than half of `pledgesTotal` has approved it, the creator can withdraw the
+            approvers' shares of it. A backer can also approve a milestone that already has its majority.
     """
-    assert self._state() == VOTING, "there is nothing to approve"
-    assert current == self.milestone, "another milestone is due"
+    assert self._state() in [VOTING, DONE], "there is nothing to approve"
+    assert current <= self.milestone and current < len(self.parts), "another milestone is due"
     amount: uint256 = self.pledges[msg.sender]
     assert amount > 0, "no pledge"
     assert not self.hasApproved[current][msg.sender], "approved already"
     self.hasApproved[current][msg.sender] = True
     self.approvals[current] += amount
     log Approved(milestone=current, backer=msg.sender, pledge=amount)
+    if current < self.milestone:
+        self._release(self._share(amount, current))
+        return
+    self.pending += self._share(amount, current)
     if self.approvals[current] * 2 > self.pledgesTotal:
-        payment: uint256 = self.left * self.parts[current] // self.partsLeft
-        self.partsLeft -= self.parts[current]
-        self.left -= payment
+        self._release(self.pending)
+        self.pending = 0
         self.milestone = current + 1
         self.since = block.timestamp
-        purse._credit(convert(b"milestone", bytes32), self, creator, money, payment)
 
 
 @external
 def refund(backer: address) -> uint256:
     """
-    @notice Credits a backer its share of the remaining funds, and returns the amount. Anybody can call this once the project has failed.
+    @notice Credits a backer the part of its pledge that it has not released, and returns the amount. Anybody can call this once the
+            project has failed. After the last milestone, others must first give the backer `patienceSeconds` to approve.
     """
-    assert self._state() == FAILED, "the project has not failed"
+    state: uint256 = self._state()
+    assert state in [FAILED, DONE], "the project has not failed"
+    if state == DONE and msg.sender != backer:
+        assert block.timestamp > self.since + patienceSeconds, "the backer can still approve"
     return self._refund(backer)
 
 
@@ -150,7 +162,7 @@ def refund(backer: address) -> uint256:
 @view
 def state() -> uint256:
     """
-    @notice Returns 0 until the deadline, 4 during the review, 1 while milestones await approval, 2 after a failure, and 3 when all is paid.
+    @notice Returns 0 until the deadline, 4 during the review, 1 while milestones await approval, 2 after a failure, and 3 after the last.
     """
     return self._state()
 
@@ -159,12 +171,32 @@ def state() -> uint256:
 def _refund(backer: address) -> uint256:
     amount: uint256 = self.pledges[backer]
     assert amount > 0, "no pledge"
-    part: uint256 = self.left * amount // self.backing
+    part: uint256 = amount
+    for passed: uint256 in range(self.milestone, bound=MILESTONES_MAX):
+        if self.hasApproved[passed][backer]:
+            part -= self._share(amount, passed)
+    assert part > 0, "the whole pledge was released"
     self.pledges[backer] = 0
     self.backing -= amount
     self.left -= part
     purse._return(convert(b"refund", bytes32), backer, money, part)
     return part
+
+
+@internal
+def _release(amount: uint256):
+    self.left -= amount
+    purse._credit(convert(b"milestone", bytes32), self, creator, money, amount)
+
+
+@internal
+@view
+def _share(pledge: uint256, number: uint256) -> uint256:
+    """
+    Returns a pledge's share of a milestone. It rounds running totals, so the shares of all milestones add up to the pledge.
+    """
+    total: uint256 = self.partsBefore[len(self.parts)]
+    return pledge * self.partsBefore[number + 1] // total - pledge * self.partsBefore[number] // total
 
 
 @internal

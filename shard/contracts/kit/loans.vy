@@ -157,12 +157,29 @@ def _value() -> uint256:
     if self.scaledTotal == 0:
         return 0
     index: uint256 = interest._index()
+    return min((self.scaledTotal * index - self._markdown(index)) // SCALE, VALUE_MAX)
+
+
+@internal
+@view
+def _is_marked_down() -> bool:
+    """
+    Returns whether any loan is valued below its debt.
+    """
+    return self.scaledTotal > 0 and self._markdown(interest._index()) > 0
+
+
+@internal
+@view
+def _markdown(index: uint256) -> uint256:
+    """
+    Returns by how much the loans are valued below their debts, multiplied by `SCALE`.
+    """
     # A loan with this ratio of scaled debt to collateral is just covered.
     borderline: loan_buckets.Sums = empty(loan_buckets.Sums)
     bad: loan_buckets.Sums = empty(loan_buckets.Sums)
     borderline, bad = loan_buckets._at_and_above(self.lastPrice * PRECISION * 100, index * LIQUIDATOR_GETS)
-    shortfall: uint256 = self._shortfall(borderline, index) + self._shortfall(bad, index)
-    return min((self.scaledTotal * index - shortfall) // SCALE, VALUE_MAX)
+    return self._shortfall(borderline, index) + self._shortfall(bad, index)
 
 
 @internal

@@ -8,7 +8,7 @@
 """
 
 from ethereum.ercs import IERC721
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -64,6 +64,7 @@ def __init__(_owner: address, fee_bp: uint256, is_capped: bool):
     @notice The owner earns the fee.
     """
     assert _owner != empty(address), "no owner"
+    purse._check_receiver(_owner)
     assert fee_bp <= FEE_BP_MAX, "a fee of 25 % at most"
     owner = _owner
     feeBp = fee_bp
@@ -77,6 +78,7 @@ def offer(collection: address, tokenId: uint256, token: address, price: uint256,
     @notice Offers an NFT of the caller, who must have approved the market for it. `payee` gets the price less royalty and fee.
     """
     assert payee != empty(address), "no payee"
+    purse._check_receiver(payee)
     assert 0 < price and price <= PRICE_MAX, "a price of 1 to 2**128"
     first: uint256 = self.firstPrice[collection][tokenId]
     if isCapped and first > 0:
@@ -132,7 +134,7 @@ def _deliver(collection: address, tokenId: uint256, to: address):
     """
     Sends an NFT to `to`. Call this last, because it runs the receiver's code.
     """
-    assert to != empty(address), "no receiver"
+    purse._check_receiver(to)
     if to.is_contract:
         extcall Collection(collection).safeTransferFrom(self, to, tokenId)
     else:
@@ -154,6 +156,6 @@ def _royalty(collection: address, tokenId: uint256, price: uint256) -> (address,
     if not success or len(response) != 64:
         return empty(address), 0
     artist: uint256 = convert(slice(response, 0, 32), uint256)
-    if artist == 0 or artist >= 2 ** 160:
+    if artist == 0 or artist >= 2 ** 160 or artist == convert(self, uint256):
         return empty(address), 0
     return convert(artist, address), min(convert(slice(response, 32, 32), uint256), price // ROYALTY_SHARE_MAX)

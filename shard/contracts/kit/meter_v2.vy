@@ -6,7 +6,7 @@
         newest voucher, and redeems it when it likes. To leave, the user gives notice, so that the provider can still redeem.
 """
 
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -48,6 +48,8 @@ def deposit(user: address, provider: address, token: address, amount: uint256):
     @notice Adds to a user's balance with a provider. Anybody may pay.
     """
     assert user != empty(address) and provider != empty(address), "no user or no provider"
+    purse._check_receiver(user)
+    purse._check_receiver(provider)
     purse._take(token, amount)
     self.accounts[user][provider][token].deposited += amount
     purse._note(convert(b"deposit", bytes32), msg.sender, self, token, amount)
@@ -91,7 +93,6 @@ def takeBack(provider: address, token: address, to: address) -> uint256:
     """
     @notice Takes the rest once the notice is over. All vouchers end with it.
     """
-    assert to != empty(address), "no receiver"
     account: Account = self.accounts[msg.sender][provider][token]
     assert account.closes > 0 and block.timestamp >= account.closes, "give notice with close, and wait for its end"
     rest: uint256 = account.deposited - account.used

@@ -6,7 +6,8 @@
         token. The first money may be coins, which are the zero address. Shares of the pool are an ERC-20 token.
 """
 
-import purse_v2 as purse
+import library_purse as purse
+import rounding
 import shares
 
 initializes: purse
@@ -36,6 +37,7 @@ reserves: public(uint256[2])
 def __init__(_money: address, _token: address, receiver: address, liquidity_bp: uint256, fee_bp: uint256):
     assert _token != empty(address) and _token != _money, "two kinds of money, and the second is a token"
     assert receiver != empty(address), "no receiver of the fee"
+    purse._check_receiver(receiver)
     assert liquidity_bp <= FEE_BP_MAX and fee_bp <= FEE_BP_MAX, "a fee of 10 % at most"
     shares.__init__("Shares of a pool", "POOL")
     money = _money
@@ -50,14 +52,14 @@ def __init__(_money: address, _token: address, receiver: address, liquidity_bp: 
 @nonreentrant
 def add(amount: uint256, tokens: uint256, sharesMin: uint256, to: address) -> uint256:
     """
-    @notice Fills the pool with both. Bring them in the ratio of `reserves`, as what is too much of one belongs to everybody.
-    @return Shares for the receiver.
+    @notice Deposits up to `amount` of the money and up to `tokens`, in the ratio of `reserves`. The caller keeps the excess of a token,
+            and gets excess coins back.
+    @return The shares that `to` receives.
     """
-    assert to != empty(address), "no receiver"
-    purse._take(money, amount)
-    purse._pull(token, tokens)
+    purse._check_receiver(to)
     supply: uint256 = shares.totalSupply
     made: uint256 = 0
+    used: uint256[2] = [amount, tokens]
     if supply == 0:
         made = isqrt(amount * tokens)
         assert made > LOCKED, "too little to begin with"
@@ -65,11 +67,16 @@ def add(amount: uint256, tokens: uint256, sharesMin: uint256, to: address) -> ui
         made -= LOCKED
     else:
         made = min(amount * supply // self.reserves[0], tokens * supply // self.reserves[1])
+        used = [rounding._divide_up(made * self.reserves[0], supply), rounding._divide_up(made * self.reserves[1], supply)]
     assert made > 0 and made >= sharesMin, "too few shares"
+    taken: uint256 = amount if money == purse.COINS else used[0]
+    purse._take(money, taken)
+    purse._pull(token, used[1])
     shares._mint(to, made)
-    self._set([self.reserves[0] + amount, self.reserves[1] + tokens])
-    purse._note(convert(b"liquidity", bytes32), msg.sender, self, money, amount)
-    purse._note(convert(b"liquidity", bytes32), msg.sender, self, token, tokens)
+    self._set([self.reserves[0] + used[0], self.reserves[1] + used[1]])
+    purse._note(convert(b"liquidity", bytes32), msg.sender, self, money, taken)
+    purse._note(convert(b"liquidity", bytes32), msg.sender, self, token, used[1])
+    purse._return_coins_now(convert(b"liquidity", bytes32), taken - used[0])
     return made
 
 
@@ -79,7 +86,6 @@ def remove(amount: uint256, moneyMin: uint256, tokensMin: uint256, to: address) 
     """
     @notice Gives shares of the caller back for their part of the pool.
     """
-    assert to != empty(address), "no receiver"
     supply: uint256 = shares.totalSupply
     shares._burn(msg.sender, amount)
     parts: uint256[2] = [self.reserves[0] * amount // supply, self.reserves[1] * amount // supply]
@@ -99,7 +105,6 @@ def buy(amount: uint256, tokensMin: uint256, to: address) -> uint256:
     """
     @notice Tokens for an amount of the money.
     """
-    assert to != empty(address), "no receiver"
     purse._take(money, amount)
     kept: uint256 = amount * liquidityBp // 10_000
     gross: uint256 = self._product(amount - kept, self.reserves[0], self.reserves[1])
@@ -120,7 +125,6 @@ def sell(tokens: uint256, moneyMin: uint256, to: address) -> uint256:
     """
     @notice Money for a number of tokens.
     """
-    assert to != empty(address), "no receiver"
     purse._pull(token, tokens)
     kept: uint256 = tokens * liquidityBp // 10_000
     fee: uint256 = tokens * feeBp // 10_000

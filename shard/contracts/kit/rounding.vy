@@ -1,7 +1,7 @@
 # pragma version ==0.4.3
 # pragma evm-version prague
 """
-@title Integer arithmetic that the vault's modules share.
+@title Integer arithmetic that the pool and the vault's modules share.
 """
 
 

@@ -62,6 +62,7 @@ def _spend(owner: address, amount: uint256):
 @internal
 def _move(owner: address, receiver: address, amount: uint256):
     assert receiver != empty(address), "no receiver"
+    assert receiver != self, "the contract cannot hold its own shares"
     assert self.balanceOf[owner] >= amount, "too few shares"
     self.balanceOf[owner] -= amount
     self.balanceOf[receiver] += amount

@@ -10,7 +10,7 @@
 """
 
 from ethereum.ercs import IERC20
-import purse_v2 as purse
+import library_purse as purse
 import token_support
 
 interface Outbox:
@@ -50,6 +50,7 @@ def __init__(_payees: DynArray[address, PAYEES_MAX], _shares: DynArray[uint256, 
     assert len(_payees) > 0 and len(_payees) == len(_shares), "a share for each payee"
     for i: uint256 in range(len(_payees), bound=PAYEES_MAX):
         assert _payees[i] != empty(address) and _payees[i] not in self.payees, "each payee once"
+        purse._check_receiver(_payees[i])
         assert 0 < _shares[i] and _shares[i] < 2 ** 64, "a share is 1 or more"
         self.payees.append(_payees[i])
         self.shares.append(_shares[i])
@@ -88,12 +89,14 @@ def isDividedHere(token: address) -> bool:
 def withdraw(payee: address, token: address, to: address) -> uint256:
     """
     @notice Pays a payee's share, and returns the amount. The payee chooses the receiver. Others can only have a contract paid.
-    @dev An account without code may be an alias. Coins on an alias go to the refund address of its next message, which a stranger may send.
+    @dev An alias cannot call on its owner's own shard, so there the owner withdraws for it.
     """
     assert self._is_divided_here(token), "call sendHome, then withdraw on the home shard"
-    assert to != empty(address), "no receiver"
-    assert to == payee or msg.sender == payee, "only the payee names another receiver"
-    assert payee.is_contract or msg.sender == payee, "only the account can withdraw"
+    if self._is_callers_alias(payee):
+        assert to != payee, "an alias cannot act on its owner's shard: specify another receiver"
+    else:
+        assert to == payee or msg.sender == payee, "only the payee names another receiver"
+        purse._authorize(payee, to)
     amount: uint256 = self._due(payee, token)
     assert amount > 0, "nothing to withdraw"
     self.paidTotal[token] += amount
@@ -116,6 +119,17 @@ def sendHome(token: address):
         extcall OUTBOX.transfer(homeShard, self, value=self.balance)
     else:
         extcall Token(token).sendTo(homeShard, self, staticcall IERC20(token).balanceOf(self), value=msg.value)
+
+
+@internal
+@view
+def _is_callers_alias(payee: address) -> bool:
+    """
+    Returns whether the payee is the alias that represents the caller on other shards.
+    """
+    here: uint32 = convert(chain.id + convert(homeShard, uint256) - HOME_CHAIN, uint32)
+    digest: bytes32 = keccak256(concat(b"shardnet.alias", convert(here, bytes4), convert(msg.sender, bytes20)))
+    return convert(payee, uint256) == convert(digest, uint256) % 2 ** 160
 
 
 @internal

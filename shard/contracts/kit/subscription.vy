@@ -6,7 +6,7 @@
         period's price when that period begins. Until then, the subscriber can cancel and get the price back.
 """
 
-import purse_v2 as purse
+import library_purse as purse
 
 initializes: purse
 exports: (purse.owed, purse.withdraw)
@@ -39,6 +39,7 @@ heldPeriods: HashMap[address, uint256]
 @deploy
 def __init__(_provider: address, _token: address, _price: uint256, period_seconds: uint256):
     assert _provider != empty(address), "no provider"
+    purse._check_receiver(_provider)
     assert 0 < _price and _price <= PRICE_MAX, "the price is zero or too large"
     assert 0 < period_seconds and period_seconds <= SECONDS_MAX, "a period lasts 1 second to ten years"
     provider = _provider

@@ -5,12 +5,13 @@
 @title An ERC-4626 vault that lends its asset against collateral, and distributes donations to its shareholders.
 @notice Interest and donations raise the value of the shares, and bad loans lower it. Virtual shares protect depositors from inflation
         attacks. Donations vest only while the vault has a real stake, because the virtual shares would otherwise absorb them.
+        Nobody can deposit while a bad loan is marked down, because its recovery belongs to the lenders who bore the loss.
 """
 
 import cash
+import library_purse as purse
 import loans
 import owner_fee
-import purse_v2 as purse
 import rounding
 import shares
 
@@ -47,7 +48,7 @@ SHARES_MAX: constant(uint256) = 2 ** 136
 
 # The token that borrowers pledge. The zero address means coins.
 collateral: public(immutable(address))
-# Sets the price, and earns a tenth of the interest as shares.
+# Sets the price, earns a tenth of the interest as shares, and gets all income that is not in the asset.
 owner: public(immutable(address))
 decimals: public(immutable(uint8))
 # Donations vest only while the stake is at least this amount, which is a thousandth of a token.
@@ -59,6 +60,7 @@ def __init__(_asset: address, _collateral: address, _owner: address, rate_bp: ui
     assert _asset.is_contract, "the asset must be a token on this shard"
     assert _asset != _collateral, "the collateral must differ from the asset"
     assert _owner != empty(address), "no owner"
+    purse._check_receiver(_owner)
     shares.__init__("Shares of a vault", "VAULT")
     cash.__init__(_asset, spread_seconds)
     loans.__init__(rate_bp)
@@ -162,6 +164,8 @@ def previewRedeem(given: uint256) -> uint256:
 @external
 @view
 def maxDeposit(receiver: address) -> uint256:
+    if loans._is_marked_down():
+        return 0
     assets: uint256 = min(self._room(), self._to_assets(SHARES_MAX - shares.totalSupply, False))
     return assets if self._to_shares(assets, False) > 0 else 0
 
@@ -169,6 +173,8 @@ def maxDeposit(receiver: address) -> uint256:
 @external
 @view
 def maxMint(receiver: address) -> uint256:
+    if loans._is_marked_down():
+        return 0
     return min(self._to_shares(self._room(), False), SHARES_MAX - shares.totalSupply)
 
 
@@ -228,7 +234,6 @@ def borrow(amount: uint256, to: address):
     """
     @notice Borrows up to 70 % of the value of the caller's collateral.
     """
-    assert to != empty(address), "no receiver"
     assert amount <= cash._available(), "the vault has too little"
     loans._borrow(msg.sender, amount)
     owner_fee._note_loan(amount)
@@ -264,12 +269,47 @@ def liquidate(borrower: address, most: uint256, to: address) -> uint256:
     return seized
 
 
+# ---- Other income
+
+
+@external
+@payable
+def __default__():
+    """
+    @notice Accepts coins that a contract pays, such as a market's fee. A user's plain payment is a mistaken `pledge`, and is rejected.
+    """
+    assert len(msg.data) == 0, "no such function"
+    assert msg.sender != tx.origin, "call pledge to deposit collateral"
+
+
+@external
+@nonreentrant
+def sweep(token: address, to: address) -> uint256:
+    """
+    @notice Pays the owner the vault's coins, or a token other than the asset, except for pledged collateral. Returns the amount.
+            The owner chooses the receiver. Others can only have a contract paid.
+    """
+    purse._authorize(owner, to)
+    assert token != cash.asset, "the asset belongs to the shareholders"
+    amount: uint256 = purse._held(token)
+    if token == collateral:
+        amount = rounding._excess(amount, loans.pledgedTotal)
+    assert amount > 0, "nothing to withdraw"
+    log purse.Paid(stream=convert(b"other income", bytes32), payer=self, payee=owner, token=token, amount=amount)
+    assets: uint256 = cash._balance()
+    purse._give(token, to, amount)
+    # Some tokens have a second address, under which deposits or collateral would look like income.
+    assert cash._balance() >= assets and purse._held(collateral) >= loans.pledgedTotal, "deposits and collateral cannot be paid out"
+    return amount
+
+
 # ---- Accounting
 
 
 @internal
 def _enter(assets: uint256, made: uint256, receiver: address):
-    assert receiver != empty(address), "no receiver"
+    purse._check_receiver(receiver)
+    assert not loans._is_marked_down(), "a bad loan must be repaid or liquidated first"
     assert made > 0, "too little for a share"
     assert assets <= self._room() and shares.totalSupply + made <= SHARES_MAX, "more than the vault can count"
     cash._collect(assets)
@@ -281,7 +321,7 @@ def _enter(assets: uint256, made: uint256, receiver: address):
 
 @internal
 def _leave(assets: uint256, given: uint256, receiver: address, holder: address):
-    assert receiver != empty(address), "no receiver"
+    purse._check_receiver(receiver)
     assert assets <= cash._available(), "lent, and not back yet"
     shares._spend(holder, given)
     shares._burn(holder, given)
@@ -312,7 +352,6 @@ def _repay(borrower: address, amount: uint256, seized: uint256):
 
 @internal
 def _pay_collateral(stream: bytes32, to: address, amount: uint256):
-    assert to != empty(address), "no receiver"
     purse._note(stream, self, to, collateral, amount)
     purse._give(collateral, to, amount)
 

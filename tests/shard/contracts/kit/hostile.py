@@ -2,6 +2,7 @@
 
 PUSH_0, PUSH_1, PUSH_2, PUSH_4, PUSH_20, JUMPDEST = 0x5F, 0x60, 0x61, 0x63, 0x73, 0x5B
 BALANCE_OF, TRANSFER_FROM = bytes.fromhex("70a08231"), bytes.fromhex("23b872dd")
+DECIMALS = bytes.fromhex("313ce567")
 RETURN_WORD = bytes.fromhex("5f5260205ff3")
 """Returns what is on the stack."""
 
@@ -43,11 +44,15 @@ def nft_receiver():
 
 
 def one_holder_token(target=bytes(20), data=b""):
-    """Return the code of a token with a single balance. `transferFrom` raises it and then calls `target`, and `transfer` lowers it."""
+    """Return the code of a token with a single balance. `transferFrom` raises it and then calls `target`, and `transfer` lowers it.
+
+    `decimals` returns the balance too, so that a vault can be deployed for the new token.
+    """
     selector = bytes.fromhex("5f3560e01c")
     return _assemble(
         *(selector + bytes([PUSH_4]) + BALANCE_OF + b"\x14", "balance", b"\x57"),
         *(selector + bytes([PUSH_4]) + TRANSFER_FROM + b"\x14", "from", b"\x57"),
+        *(selector + bytes([PUSH_4]) + DECIMALS + b"\x14", "balance", b"\x57"),
         bytes.fromhex("6024355f54035f556001") + RETURN_WORD,
         *("from:", bytes.fromhex("6044355f54015f55"), *_call(target, data), bytes.fromhex("6001") + RETURN_WORD),
         *("balance:", bytes.fromhex("5f54") + RETURN_WORD),

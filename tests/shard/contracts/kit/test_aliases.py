@@ -26,11 +26,11 @@ WITHOUT_CLAIMS = {
     "bridged": "holds no coins",
     "gateway": "holds no coins",
     "holders": "holds no coins",
-    "lock": "pays only tokens, which stay on an alias until it transfers them",
+    "lock": "has no `withdraw`, and a test of its own",
     "nft": "keeps no coins for anybody",
     "payments": "pays the parties of a channel, in which an alias is useless because it cannot sign",
-    "pool": "owes only tokens, and has a test of its own",
-    "vault": "pays only a receiver that the owner of the claim names",
+    "pool": "has tests of its own",
+    "vault": "pays only a receiver that the owner of the claim names, and has a test of its own",
 }
 CASES = [pytest.param(name, claim, id=claim.__name__) for name, claims in CLAIMS.items() for claim in claims]
 SAFE_CASES = [
@@ -44,7 +44,7 @@ SAFE_CASES = [
 def steal(app, contract):
     """Call each function with simple arguments as a stranger, then send a message of the application. Return the wei beyond its fee."""
     world = app.world
-    functions = [each for each in contract.abi if each["type"] == "function" and each["stateMutability"] == "nonpayable"]
+    functions = [each for each in contract.abi if each["type"] == "function" and each["stateMutability"].endswith("payable")]
     for function in sorted(functions, key=lambda each: each["name"] == "withdraw"):
         for arguments in product(*(VALUES.get(each["type"], ()) for each in function["inputs"])):
             if world.call(contract.at, contract.data(function["name"], *arguments), address(STRANGER)).success:

@@ -19,7 +19,7 @@ class Place:
     def __init__(self, locked=QUORUM_MIN, quorum_bp=4000, codes=None, token=None):
         self.world = World(codes)
         self.token = token or create_token(self.world)
-        self.dao = self.world.deploy("kit/dao_v3", self.token, 0, VOTING, 0, quorum_bp, QUORUM_MIN)
+        self.dao = self.world.deploy("kit/dao_v3", self.token, 0, VOTING, 0, quorum_bp, QUORUM_MIN, 0)
         if token is None:
             self.world.must(FOUNDER, self.token, "approve", self.dao, 10**6)
         self.world.must(FOUNDER, self.dao, "lock", locked)
@@ -62,7 +62,7 @@ def has_passed(in_favour, against, absent):
     """Return whether a proposal passes with these amounts of locked tokens and a quorum of 40 %."""
     world = World()
     token = world.deploy("token", "Gold", "GLD", 2**256 - 1, address(FOUNDER), 0, FIRST_CHAIN)
-    dao = world.deploy("kit/dao_v3", token, 0, VOTING, 0, 4000, QUORUM_MIN)
+    dao = world.deploy("kit/dao_v3", token, 0, VOTING, 0, 4000, QUORUM_MIN, 0)
     world.must(FOUNDER, token, "approve", dao, 2**256 - 1)
     for amount in (in_favour, absent, against):
         world.act(FOUNDER, dao, "lock", amount)
@@ -85,7 +85,7 @@ def test_votes_against_a_proposal_count_towards_its_turnout():
 
 def test_dao_without_a_minimum_quorum_fails_to_deploy():
     with pytest.raises(AssertionError, match="not deployed"):
-        World().deploy("kit/dao_v3", HOSTILE, 0, VOTING, 0, 4000, 0)
+        World({HOSTILE: b"\0"}).deploy("kit/dao_v3", HOSTILE, 0, VOTING, 0, 4000, 0, 0)
 
 
 def test_plain_payments_and_coins_from_another_shard_can_be_spent_once():
@@ -107,7 +107,7 @@ def test_plain_payments_and_coins_from_another_shard_can_be_spent_once():
 def test_dao_rejects_an_unknown_call_and_a_grant_to_itself():
     place = Place()
     assert not place.world.call(place.dao.at, b"\1\2\3\4", value=1).success
-    assert place.world.reason(HOLDER, place.dao, "propose", place.dao, 1, "") == "the treasury cannot pay itself"
+    assert place.world.reason(HOLDER, place.dao, "propose", place.dao, 1, "") == "the contract cannot pay itself"
 
 
 def test_tokens_that_the_dao_received_are_granted_like_coins():

@@ -154,7 +154,8 @@ def test_invalid_calls_are_rejected():
     assert farm.reason(OWNER, "start", 1, 0) == "an emission lasts 1 second to ten years"
     farm.must(ANN, "stake", 5)
     assert farm.reason(ANN, "unstake", 6, OUT) == farm.reason(BOB, "unstake", 1, OUT) == "the amount is zero or exceeds the stake"
-    assert farm.reason(ANN, "unstake", 5, farm.contract) == farm.reason(ANN, "unstake", 5, COINS) == "no receiver"
+    assert farm.reason(ANN, "unstake", 5, farm.contract) == "the contract cannot pay itself"
+    assert farm.reason(ANN, "unstake", 5, COINS) == "no receiver"
     farm.must(OWNER, "start", 100, 100)
     assert farm.reason(OWNER, "start", 1, 1_000) == "wait until the current emission ends"
     farm.at(100)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.receipts import alias_of
 from shard.contracts.artefacts import artefact
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, paid
 from tests.shard.engine.support import address
@@ -101,3 +102,13 @@ def test_largest_token_balance_is_divided_without_overflow():
     for payee in (JON, IDA):
         world.must(payee, split, "withdraw", address(payee), token, address(payee))
     assert [token.ask("balanceOf", each) for each in (address(IDA), split)] == [supply * 70 // 100, 0]
+
+
+def test_owner_of_an_alias_withdraws_its_share_on_its_own_shard():
+    world, alias = World(shard=1), alias_of(1, address(IDA))
+    split = world.deploy("kit/split_v3", [alias], [1], 0, FIRST_CHAIN)
+    world.pay(JON, split, 100)
+    assert world.reason(JON, split, "withdraw", alias, COINS, address(JON)) == "only the payee names another receiver"
+    assert world.reason(IDA, split, "withdraw", alias, COINS, alias).startswith("an alias cannot act on its owner's shard")
+    world.must(IDA, split, "withdraw", alias, COINS, HOSTILE)
+    assert world.balance(HOSTILE) == 100

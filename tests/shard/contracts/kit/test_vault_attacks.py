@@ -2,7 +2,23 @@
 
 import pytest
 
-from tests.shard.contracts.kit.vaults import BORROWER, COIN, EVERYTHING, LENDER, LIQUIDATOR, OWNER, SOMEBODY, SPREAD, YEAR, Place, lent
+from tests.shard.contracts.kit import hostile
+from tests.shard.contracts.kit.remote import create_token
+from tests.shard.contracts.kit.vaults import (
+    BORROWER,
+    COIN,
+    EVERYTHING,
+    LENDER,
+    LIQUIDATOR,
+    OWNER,
+    SOMEBODY,
+    SPREAD,
+    VAULT,
+    YEAR,
+    Place,
+    lent,
+)
+from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World
 from tests.shard.engine.support import address
 
 
@@ -35,25 +51,50 @@ def test_liquidator_never_pays_for_nothing():
     assert (place.world.balance(SOMEBODY), place.leave(LENDER)) == (1, 1000)
 
 
-@pytest.mark.parametrize("method", ["repay", "liquidate"])
-def test_borrower_who_deposits_around_its_bad_loan_costs_lenders_no_more_than_a_liquidation(method):
+@pytest.mark.parametrize("remedy", ["setPrice", "pledge", "repay", "liquidate"])
+def test_nobody_deposits_while_a_bad_loan_is_marked_down(remedy):
+    """Otherwise the newcomer would take the loan's recovery from the lenders who bore the loss."""
     place = lent(rate_bp=0)
     place.do(OWNER, "setPrice", COIN)
-    written_down = place.worth(LENDER)
-    place.deposit(BORROWER, 10**9 * COIN)
-    place.do(BORROWER, "pledge", 50 * COIN, value=50 * COIN)
-    place.do(BORROWER, method, address(BORROWER), EVERYTHING, *([SOMEBODY] if method == "liquidate" else []))
-    place.leave(BORROWER)
-    assert written_down <= place.leave(LENDER) < written_down + COIN
+    for method, limit in (("deposit", "maxDeposit"), ("mint", "maxMint")):
+        assert place.why(BORROWER, method, COIN, address(BORROWER)) == "a bad loan must be repaid or liquidated first"
+        assert place.vault.ask(limit, address(BORROWER)) == 0
+    assert place.why(LENDER, "withdraw", COIN, SOMEBODY, address(LENDER)) is None
+    caller, arguments, value = {
+        "setPrice": (OWNER, [4 * COIN], 0),
+        "pledge": (BORROWER, [300 * COIN], 300 * COIN),
+        "repay": (LENDER, [address(BORROWER), EVERYTHING], 0),
+        "liquidate": (LIQUIDATOR, [address(BORROWER), EVERYTHING, SOMEBODY], 0),
+    }[remedy]
+    place.do(caller, remedy, *arguments, value=value)
+    place.deposit(BORROWER, 1000 * COIN)
+    assert place.worth(BORROWER) == pytest.approx(1000 * COIN, abs=2, rel=0)
 
 
-def test_deposit_just_before_a_price_rise_takes_the_recovery_of_a_bad_loan():
-    place = lent(rate_bp=0)
-    place.do(OWNER, "setPrice", COIN)
-    written_down = place.worth(LENDER)
-    place.deposit(BORROWER, 9 * written_down)
-    place.do(OWNER, "setPrice", 4 * COIN)
-    assert place.leave(BORROWER) - 9 * written_down == pytest.approx((1000 * COIN - written_down) * 0.9)
+def test_owner_sweeps_other_income_but_neither_deposits_nor_collateral():
+    place = lent()
+    world = place.world
+    assert world.pay(LENDER, place.vault, 5).status == 0, "a user's plain payment is a mistaken pledge"
+    split = world.deploy("kit/split_v3", [place.vault], [1], 0, FIRST_CHAIN)
+    world.pay(LENDER, split, 70)
+    world.must(LENDER, split, "withdraw", place.vault, COINS, place.vault)
+    assert place.why(LENDER, "sweep", COINS, SOMEBODY) == "only the account names another receiver"
+    assert place.why(OWNER, "sweep", place.token, SOMEBODY) == "the asset belongs to the shareholders"
+    place.do(OWNER, "sweep", COINS, SOMEBODY)
+    assert (world.balance(SOMEBODY), world.balance(place.vault)) == (70, 100 * COIN)
+
+
+@pytest.mark.parametrize("role", ["asset", "collateral"])
+def test_owner_cannot_sweep_deposits_or_collateral_under_a_second_address_of_the_token(role):
+    second = b"\x22" * 20
+    world = World({HOSTILE: hostile.one_holder_token(), second: hostile.second_address(HOSTILE)})
+    if role == "asset":
+        vault = world.deploy(VAULT, HOSTILE, COINS, address(OWNER), 0, 1)
+        world.must(LENDER, vault, "deposit", 100, address(LENDER))
+    else:
+        vault = world.deploy(VAULT, create_token(world), HOSTILE, address(OWNER), 0, 1)
+        world.must(BORROWER, vault, "pledge", 100)
+    assert world.reason(OWNER, vault, "sweep", second, SOMEBODY) == "deposits and collateral cannot be paid out"
 
 
 def test_inflating_the_share_price_costs_a_depositor_at_most_a_millionth_of_the_donation():

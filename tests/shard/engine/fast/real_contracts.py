@@ -109,7 +109,7 @@ class Kit(World):
         for name, arguments in {
             "nft": ("Things", "T", owner, 0, chain),
             "kit/beacon_light": (word, word, 3, 32, chain, 0, word, 100),
-            "kit/dao_v3": (token, 1, 5, 1, 100, 1),
+            "kit/dao_v3": (token, 1, 5, 1, 100, 1, 0),
             "kit/deal_v2": (),
             "kit/fund_v3": (owner, money, 10**6, 1000, 1000, [4000, 6000], 1),
             "kit/holders": (USERS, 2),

@@ -4,7 +4,7 @@ import argparse
 import sys
 
 from shard.contracts.library import FILES
-from tests.shard.contracts.kit.walks.catalog import WALKS
+from tests.shard.contracts.kit.walks.catalog import walk_of
 from tests.shard.contracts.kit.walks.driver import WalkFailed, run_walks
 from tests.shard.contracts.kit.world import PLANTED
 
@@ -19,7 +19,7 @@ def main():
     options = parser.parse_args()
     seeds = range(options.first_seed, options.first_seed + options.seeds)
     try:
-        missed = run_walks(WALKS[options.contract.partition("_v")[0]], options.contract, seeds, options.steps)
+        missed = run_walks(walk_of(options.contract), options.contract, seeds, options.steps)
     except WalkFailed as failure:
         sys.exit(str(failure))
     print(f"{options.contract}: every walk passed." + (f" Not covered: {', '.join(sorted(missed))}." if missed else ""))

@@ -1,5 +1,7 @@
 """The walk of each contract, by its name without a version."""
 
+import re
+
 from tests.shard.contracts.kit.walks.dao import DaoWalk
 from tests.shard.contracts.kit.walks.deal import DealWalk
 from tests.shard.contracts.kit.walks.farm import FarmWalk
@@ -27,3 +29,8 @@ WALKS = {
     "subscription": SubscriptionWalk,
     "vault": VaultWalk,
 }
+
+
+def walk_of(version):
+    """Return the walk for a file name, such as "pool_v2" or "lock-0.10.0"."""
+    return WALKS[re.match("[a-z]+", version)[0]]

@@ -39,7 +39,9 @@ class Walk:
 
     def __init__(self, version, seed):
         self.version, self.seed = version, seed
-        self.version_number = int(version.partition("_v")[2] or 1)
+        self.version_number = int(version.partition("-")[0].partition("_v")[2] or 1)
+        self.is_careless = seed % 5 < 2
+        """Whether users first specify receivers that would lose a payment. If all did, that fault would hide a planted version's others."""
         self.random = Random(seed)
         self.network = Network(self.shards)
         self.covered = Counter()
@@ -76,6 +78,14 @@ class Walk:
         asset.give(self.contract.at, amount, shard)
         return amount
 
+    def misdirect(self, caller, contract, asset, call):
+        """Try to pay the contract itself, and to pay coins to the caller's alias. `call(to)` returns a method and its arguments."""
+        if not self.is_careless:
+            return
+        if asset.is_coins and isinstance(caller, Remote):
+            assert not caller.call(contract, *call(caller.address)), "the contract paid coins to the caller's alias"
+        assert not caller.call(contract, *call(contract.at)), "the contract paid itself"
+
     def strand(self, assets):
         """Donate one of the assets for which the contract has no use."""
         asset = self.random.choice(assets)
@@ -110,8 +120,7 @@ class Walk:
     def _set_up(self):
         lap, place = divmod(self.seed, len(self.payee_kinds))
         payee_kind = self.payee_kinds[place]
-        kinds = [kind for kind in self.asset_kinds if kind in payee_kind.accepts]
-        self.asset = create_asset(self.network, kinds[(lap + place) % len(kinds)])
+        self.asset = create_asset(self.network, self.asset_kinds[(lap + place) % len(self.asset_kinds)])
         self.token = create_asset(self.network, self.random.choice([kind for kind in TOKENS if kind != self.asset.name]))
         self.coins = self.asset if self.asset.is_coins else create_asset(self.network, "coins")
         self.assets = list(dict.fromkeys([self.asset, self.token, self.coins]))
@@ -144,6 +153,19 @@ class Walk:
         self.covered[self.asset.name] += 1
         self.covered[f"paying {self.payee.name}"] += self.ledger.gain(self.payee, self.asset) > 0
 
+    def pay_owner(self, method, asset):
+        """Have the payee paid with `method(asset, to)`, after a stranger has tried to get the payment. Return whether there was any."""
+        if not self.contract.has(method, 2):
+            return False
+        stranger = self.users[0]
+        assert not stranger.call(self.contract, method, asset.at, stranger.wallet), "a stranger took the owner's income"
+        owner = self.payee.caller
+        if not owner:
+            return stranger.call(self.contract, method, asset.at, self.payee.address)
+        assert not stranger.call(self.contract, method, asset.at, owner.address), "a stranger can pay an alias"
+        self.misdirect(owner, self.contract, asset, lambda to: (method, asset.at, to))
+        return owner.call(self.contract, method, asset.at, owner.wallet)
+
 
 class PurseWalk(Walk):
     """A walk over a contract whose payees collect their earnings with `withdraw(account, token, to)`."""
@@ -161,6 +183,12 @@ class PurseWalk(Walk):
         party, asset = self.random.choice(claims)
         if user is not party:
             user.call(contract, "withdraw", party.address, asset.at, self.random.choice([party.address, user.wallet]))
+        return self.pay_out(party, contract, asset)
+
+    def pay_out(self, party, contract, asset):
+        caller = party if party in self.users else party.caller
+        if caller:
+            self.misdirect(caller, contract, asset, lambda to: ("withdraw", party.address, asset.at, to))
         return party.withdraw(contract, asset)
 
     def withdraw_all(self):
@@ -169,7 +197,7 @@ class PurseWalk(Walk):
             for party in (self.payee, self.users[-1]):
                 self.users[0].call(contract, "withdraw", party.address, asset.at, party.address)
             for party in (self.payee, *self.users):
-                party.withdraw(contract, asset)
+                self.pay_out(party, contract, asset)
 
 
 def run_walks(walk, version, seeds, length):

@@ -15,7 +15,7 @@ class FarmWalk(PurseWalk):
     def deploy(self):
         self.owner = self.random.choice(self.users)
         self.staked = self.random.choice(self.assets)
-        self.fee_bp = self.random.choice([0, 1, 1_000, 5_000])
+        self.fee_bp = [1_000, 5_000, 0, 1][self.seed // 7 % 4]
         self.stakes = Counter()
         self.rate, self.since, self.ends = 0, 0, 0
         self.releases = 0

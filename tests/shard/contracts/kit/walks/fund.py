@@ -1,6 +1,6 @@
-"""Each backer pays the creator its part of every approved milestone, and gets the rest back. Nothing stays behind."""
+"""Each backer pays its share of the milestones that it and a majority have approved, and gets the rest back. Nothing stays behind."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from fractions import Fraction
 
 from tests.shard.contracts.kit.walks.driver import PurseWalk, step
@@ -14,7 +14,7 @@ class FundWalk(PurseWalk):
     def deploy(self):
         self.parts = [self.random.randint(1, 100) for _ in range(self.random.randint(1, 5))]
         self.pledges = Counter()
-        self.approvers = set()
+        self.approvers = defaultdict(set)
         goal = self.random.choice([1, 1, 1, 300 * self.asset.unit])
         review = [REVIEW] if self.version_number >= 3 else []
         return self.network.deploy(self.version, self.payee.address, self.asset.at, goal, OPEN, PATIENCE, self.parts, *review)
@@ -34,28 +34,40 @@ class FundWalk(PurseWalk):
         del self.pledges[user]
         return True
 
-    @step(4)
+    @step(6)
     def approve(self, user):
         """Let one user approve, or all of them."""
         return sum(map(self.vote, self.random.choice([[user], self.users]))) > 0
 
-    def vote(self, user):
-        milestone = self.contract.ask("milestone")
+    @step()
+    def approve_late(self, user):
+        """Approve a milestone that already has its majority."""
+        passed = self.contract.ask("milestone")
+        return passed > 0 and sum(self.vote(each, self.random.randrange(passed)) for each in self.users) > 0
+
+    def vote(self, user, milestone=None):
+        current = self.contract.ask("milestone")
+        milestone = current if milestone is None else milestone
+        before = self.contract.ask("left")
         if not user.call(self.contract, "approve", milestone):
             return False
-        self.approvers.add(user)
-        if self.contract.ask("milestone") > milestone:
-            assert 2 * sum(self.pledges[each] for each in self.approvers) > self.pledges.total(), "a minority released a milestone"
-            self.approvers.clear()
-            for backer, pledge in self.pledges.items():
-                self.ledger.move(backer, self.payee, self.asset, Fraction(pledge * self.parts[milestone], sum(self.parts)))
+        self.approvers[milestone].add(user)
+        payers = [user] if milestone < current else []
+        if self.contract.ask("milestone") > current:
+            payers = self.approvers[milestone]
+            assert 2 * sum(self.pledges[each] for each in payers) > self.pledges.total(), "a minority released a milestone"
+        shares = {backer: Fraction(self.pledges[backer] * self.parts[milestone], sum(self.parts)) for backer in payers}
+        released = before - self.contract.ask("left")
+        assert released <= sum(shares.values()) + len(self.users), "a majority released the share of a backer who had not approved"
+        for backer, share in shares.items():
+            self.ledger.move(backer, self.payee, self.asset, share)
         return True
 
     @step(2)
     def refund(self, user):
         return user.call(self.contract, "refund", self.random.choice(self.users).address)
 
-    @step(3)
+    @step(4)
     def wait(self, user):
         """Let a period pass, but usually not before two backers have pledged."""
         if len(self.pledges) < 2 and self.random.random() < 0.9:
@@ -74,5 +86,5 @@ class FundWalk(PurseWalk):
         self.withdraw_all()
 
     def tolerance(self, asset):
-        """Each milestone and each refund rounds down, and leaves the remainder to the next."""
-        return len(self.parts) + len(self.users) if asset is self.asset else 0
+        """Each backer's share of each milestone is rounded."""
+        return len(self.parts) * len(self.users) if asset is self.asset else 0

@@ -1,4 +1,4 @@
-"""The lock's owner gets every token that was filled in or transferred, and none of it early. Nothing is lost to rounding."""
+"""The lock's owner gets every token and coin that was filled in or transferred, and none of it early. Nothing is lost to rounding."""
 
 from tests.shard.contracts.kit.walks.assets import TOKENS
 from tests.shard.contracts.kit.walks.driver import Walk, step
@@ -27,11 +27,13 @@ class LockWalk(Walk):
 
     @step()
     def donate_something_else(self, user):
-        return self.strand([self.token, self.coins])
+        asset = self.random.choice([self.token, self.coins])
+        self.ledger.add(self.payee, asset, self.donate(asset))
+        return True
 
     @step(3)
     def release(self, user):
-        return user.call(self.contract, "release")
+        return self.pay_owner("release", self.random.choice(self.assets))
 
     @step()
     def wait(self, user):
@@ -39,13 +41,13 @@ class LockWalk(Walk):
         return True
 
     def check(self):
-        total = self.ledger.expected(self.payee, self.asset)
-        released = total - self.asset.balance(self.contract)
-        assert released * self.duration <= total * max(0, self.network.home.time - self.start), "tokens were released early"
+        for asset in self.assets:
+            total = self.ledger.expected(self.payee, asset)
+            released = total - asset.balance(self.contract)
+            assert released * self.duration <= total * max(0, self.network.home.time - self.start), "funds were released early"
 
     def leave(self):
         self.network.wait(self.delay + self.duration)
-        self.users[0].call(self.contract, "release")
-        if self.payee.caller:
-            # An owner on another shard gets the tokens on its alias, and must be able to move them from there.
-            self.payee.caller.must(self.asset.contract, "transfer", self.payee.caller.wallet, self.asset.balance(self.payee.address))
+        (self.payee.caller or self.users[0]).call(self.contract, "release")
+        for asset in self.assets:
+            self.pay_owner("release", asset)

@@ -6,7 +6,6 @@ A contract counts as paid only with what has reached the accounts behind it. So 
 from itertools import product
 
 from shard.contracts.library import FILES
-from tests.shard.contracts.kit.walks.assets import ASSETS, TOKENS
 from tests.shard.contracts.kit.walks.network import Account, Remote
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN
 
@@ -14,7 +13,7 @@ PERIOD = 100
 
 
 class AccountPayee:
-    name, accepts, rounding = "an account", ASSETS, 0
+    name, rounding = "an account", 0
     kind = Account
 
     def __init__(self, network, asset, token):
@@ -38,13 +37,14 @@ class RemotePayee(AccountPayee):
 class ContractPayee:
     """A library contract on every shard, whose income belongs to `heir`. It cannot call, so a stranger withdraws for it."""
 
-    accepts = ASSETS
     rounding = 0
     """The units of its income that may stay in it."""
     caller = None
 
     def __init__(self, network, asset, token):
-        self.network, self.asset, self.token = network, asset, token
+        self.network = network
+        self.own_token = token if asset.is_coins else asset
+        """The token that the contract is deployed for."""
         self.heir = Account(network, "heir")
         name, *arguments = self.deployment()
         self.address = network.deploy(FILES[name], *arguments, label=f"payee {name}").at
@@ -81,15 +81,15 @@ class SplitPayee(ContractPayee):
 
 
 class LockPayee(ContractPayee):
-    name, accepts = "a lock", TOKENS
+    name = "a lock"
 
     def deployment(self):
-        return "lock", self.asset.at, self.heir.address, 0, PERIOD
+        return "lock", self.own_token.at, self.heir.address, 0, PERIOD
 
     def pass_on(self, assets):
         self.network.wait(PERIOD)
-        for twin in self.twins:
-            self.heir.call(twin, "release")
+        for twin, asset in product(self.twins, assets):
+            self.heir.call(twin, "release", asset.at)
 
 
 class DaoPayee(ContractPayee):
@@ -98,46 +98,49 @@ class DaoPayee(ContractPayee):
     name = "a DAO"
 
     def deployment(self):
-        self.votes = self.token if self.asset.is_coins else self.asset
-        for shard in range(len(self.network.worlds)):
-            self.votes.give(self.heir.address, 1, shard)
-        return "dao", self.votes.at, 0, 2, 0, 5_000, 1
+        self.courier = Account(self.network, "DAO's courier")
+        self.own_token.give(self.heir.address, 1)
+        return "dao", self.own_token.at, 0, 2, 0, 5_000, 1, 0
 
     def pass_on(self, assets):
-        self.votes.approve(self.heir, self.address)
-        for twin in self.twins:
-            self.heir.must(twin, "lock", 1)
-            for asset in assets:
-                if amount := twin.ask("treasury", asset.at):
-                    self.grant(twin, asset, amount)
-            self.heir.must(twin, "unlock", 1, self.heir.address)
+        home = self.twins[0]
+        self.own_token.approve(self.heir, self.address)
+        self.heir.must(home, "lock", 1)
+        for (shard, twin), asset in product(enumerate(self.twins), assets):
+            if amount := twin.ask("treasury", asset.at):
+                self.grant(shard, asset, amount)
+        self.heir.must(home, "unlock", 1, self.heir.address)
 
-    def grant(self, dao, asset, amount):
-        self.heir.must(dao, "propose", self.heir.address, amount, "", asset.at)
-        number = dao.ask("proposalCount")
-        self.heir.must(dao, "vote", number, 1, True)
-        self.heir.must(dao, "execute", number)
-        self.heir.must(dao, "withdraw", self.heir.address, asset.at, self.heir.address)
+    def grant(self, shard, asset, amount):
+        home = self.twins[0]
+        self.heir.must(home, "propose", self.heir.address, amount, "", asset.at, shard)
+        number = home.ask("proposalCount")
+        self.heir.must(home, "vote", number, 1, True)
+        self.courier.must(home, "execute", number, value=home.ask("executionFee", number))
+        self.network.deliver_all()
+        self.heir.must(self.twins[shard], "withdraw", self.heir.address, asset.at, self.heir.address)
 
 
 class VaultPayee(ContractPayee):
-    """A vault whose only staker arrives after the income."""
+    """A vault whose only staker arrives after the income. That staker is also its owner."""
 
-    name, accepts, rounding = "a vault", TOKENS, 2
+    name, rounding = "a vault", 2
 
     def deployment(self):
-        self.stake = 10**7 * self.asset.unit
+        self.stake = 10**7 * self.own_token.unit
         for shard in range(len(self.network.worlds)):
-            self.asset.give(self.heir.address, self.stake, shard)
-        return "vault", self.asset.at, COINS, self.heir.address, 0, PERIOD
+            self.own_token.give(self.heir.address, self.stake, shard)
+        return "vault", self.own_token.at, COINS, self.heir.address, 0, PERIOD
 
     def pass_on(self, assets):
         staker = self.heir.address
-        self.asset.approve(self.heir, self.address)
+        self.own_token.approve(self.heir, self.address)
         for twin in self.twins:
             self.heir.must(twin, "deposit", self.stake, staker)
             self.network.wait(PERIOD)
             self.heir.must(twin, "redeem", twin.ask("balanceOf", staker), staker, staker)
+            for asset in assets:
+                self.heir.call(twin, "sweep", asset.at, staker)
 
 
 PAYEES = (AccountPayee, RemotePayee, SplitPayee, LockPayee, DaoPayee, VaultPayee)

@@ -4,7 +4,8 @@ The first deposit creates 1,000 shares that belong to nobody. Only their part of
 """
 
 from collections import Counter
-from math import isqrt
+from fractions import Fraction
+from math import ceil, isqrt
 
 from tests.shard.contracts.kit.walks.assets import TOKENS
 from tests.shard.contracts.kit.walks.driver import PurseWalk, step
@@ -37,11 +38,14 @@ class PoolWalk(PurseWalk):
         if not user.call(self.contract, "add", amount, tokens, 0, user.address, value=self.money.value(amount)):
             return False
         if supply:
-            self.shares[user] += min(amount * supply // self.reserves[self.money], tokens * supply // self.reserves[self.asset])
+            made = min(amount * supply // self.reserves[self.money], tokens * supply // self.reserves[self.asset])
+            self.shares[user] += made
+            amount, tokens = (ceil(Fraction(made * self.reserves[asset], supply)) for asset in (self.money, self.asset))
         else:
             self.shares.update({None: LOCKED_SHARES, user: isqrt(amount * tokens) - LOCKED_SHARES})
-        self.pay_in(user, self.money, amount)
-        self.pay_in(user, self.asset, tokens)
+        for side, (asset, used) in enumerate({self.money: amount, self.asset: tokens}.items()):
+            self.pay_in(user, asset, used)
+            assert self.contract.ask("reserves", side) <= self.reserves[asset], "the pool kept the excess of a deposit"
         return True
 
     @step(2)
@@ -52,6 +56,7 @@ class PoolWalk(PurseWalk):
     def redeem(self, user, shares):
         if not shares:
             return False
+        self.misdirect(user, self.contract, self.money, lambda to: ("remove", shares, 0, 0, to))
         user.must(self.contract, "remove", shares, 0, 0, user.wallet)
         for asset in (self.money, self.asset):
             self.pay_in(user, asset, -(self.reserves[asset] * shares // self.shares.total()))
@@ -80,6 +85,7 @@ class PoolWalk(PurseWalk):
     @step(3)
     def sell(self, user):
         tokens = self.amount(self.asset)
+        self.misdirect(user, self.contract, self.money, lambda to: ("sell", tokens, 0, to))
         if not user.call(self.contract, "sell", tokens, 0, user.wallet):
             return False
         fee = tokens * self.fee_bp // 10_000

@@ -71,11 +71,6 @@ class SplitWalk(PurseWalk):
             while self.deliver(None):
                 pass
         self.withdraw_all()
-        if self.coins.name not in self.payee.accepts:
-            # A lock or a vault cannot take its share of the unused fees.
-            unclaimed = self.contract.ask("due", self.payee.address, self.coins.at)
-            self.stranded[self.coins] += unclaimed
-            self.ledger.add(self.payee, self.coins, -unclaimed)
 
     def tolerance(self, asset):
         """On each shard, each payee's remainder goes to the payees after it."""

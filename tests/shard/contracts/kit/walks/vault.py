@@ -1,4 +1,4 @@
-"""Nobody's shares lose value except through a bad loan, whose loss shows immediately, and all income reaches a lender.
+"""Nobody's shares lose value except through a bad loan, whose loss shows immediately, and all income reaches a lender or the owner.
 
 Donations can arrive while there are no lenders. So the walk ends with a last lender, after whom two units may stay behind.
 """
@@ -47,9 +47,11 @@ class VaultWalk(Walk):
     @step(3)
     def deposit(self, user, amount=0):
         amount = amount or self.amount(self.asset)
+        self.misdirect(user, self.contract, self.asset, lambda to: ("deposit", amount, to))
         shares, rounding = self.contract.ask("previewDeposit", amount), self.contract.ask("previewMint", 1) + 1
         if not user.call(self.contract, "deposit", amount, user.address):
             return False
+        self.check_entry()
         assert self.contract.ask("previewRedeem", shares) >= amount - rounding or self.has_bad_loan, "a deposit lost value"
         self.ledger.add(user, self.asset, -amount)
         return True
@@ -58,12 +60,21 @@ class VaultWalk(Walk):
     def mint(self, user):
         shares = self.contract.ask("previewDeposit", self.amount(self.asset)) + 1
         amount = self.contract.ask("previewMint", shares)
-        user.must(self.contract, "mint", shares, user.address)
+        if not user.call(self.contract, "mint", shares, user.address):
+            assert self.has_bad_loan, "the vault rejects a deposit without a bad loan"
+            return False
+        self.check_entry()
         self.ledger.add(user, self.asset, -amount)
         return True
 
+    def check_entry(self):
+        """Assert that no loan is clearly bad, beyond rounding and the width of a bucket. The first version marks no loan down."""
+        is_marked_down = any((self.debt(user) - 2) * 105 > (self.worth(user) + 2) * 101 for user in self.users)
+        assert not is_marked_down or self.version_number == 1, "a deposit shares in the recovery of a bad loan"
+
     @step()
     def withdraw(self, user):
+        self.misdirect(user, self.contract, self.asset, lambda to: ("withdraw", 1, to, user.address))
         amount = self.contract.ask("maxWithdraw", user.address) // self.random.choice([1, 2])
         user.must(self.contract, "withdraw", amount, user.wallet, user.address)
         self.ledger.add(user, self.asset, amount)
@@ -91,7 +102,15 @@ class VaultWalk(Walk):
 
     @step()
     def donate_something_else(self, user):
-        return self.strand([self.token, self.coins])
+        if self.version_number == 1:
+            return self.strand([self.token, self.coins])
+        asset = self.random.choice([self.token, self.coins])
+        self.ledger.add(self.payee, asset, self.donate(asset))
+        return True
+
+    @step()
+    def sweep(self, user):
+        return self.pay_owner("sweep", self.random.choice(self.assets))
 
     @step(4)
     def borrow(self, user):
@@ -120,6 +139,7 @@ class VaultWalk(Walk):
         """Try to release all collateral, or all that the debt does not need."""
         needed = self.debt(user) * ONE * 100 // (69 * self.price) if self.price else 0
         amount = self.contract.ask("pledged", user.address) - self.random.choice([0, needed, needed])
+        self.misdirect(user, self.contract, self.collateral, lambda to: ("release", 1, to))
         return amount > 0 and user.call(self.contract, "release", amount, user.wallet)
 
     @step(2)
@@ -165,6 +185,8 @@ class VaultWalk(Walk):
         self.redeem_all()
         self.deposit(self.users[0], WEALTH * self.asset.unit // 2)
         self.redeem_all()
+        for asset in self.assets:
+            self.pay_owner("sweep", asset)
 
     def redeem_all(self):
         self.users[0].must(self.contract, "accrue")
