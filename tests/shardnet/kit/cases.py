@@ -5,13 +5,17 @@ import random
 from dataclasses import dataclass
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from primitives.receipts import alias_of
+from primitives.rules import BlockRules
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import Artefact
 
 ALICE = TEST_ACCOUNTS[1].address
 BOB = "0x" + "b0" * 20
+IDENTITY = f"0x{4:040x}"
+"""The precompile that returns its input."""
 SPIKE = 10**12
-"""A base fee at which neither a call with `LOW_FEE` nor any callback runs."""
+"""A base fee that is far above the prepaid price of a call with `LOW_FEE`, and of any callback."""
 LOW_FEE = COIN // 1000
 FAILURES = (None, "skip", "out-of-gas")
 
@@ -27,9 +31,11 @@ class Case:
     """The base fees after the transaction, by shard. Zero changes nothing."""
     failures: tuple[str | None, str | None] = (None, None)
     """The forced failures of the message to shard 1, and of the one that returns."""
+    prepaid_price: int = 0
+    """The wei per gas that forge must charge on the shard whose base fee has risen."""
 
 
-def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
+def cases(compiled: Artefact, probe: str, rules: BlockRules) -> dict[str, Case]:
     """Return the cases by name, for the contract Probe at the address `probe`."""
     outbox, call, send = "0x" + OUTBOX.hex(), compiled.encode_call, OUTBOX_CONTRACT.encode_call
     note, refuse, onward = call("note"), call("refuse", "no"), send("transfer", 2, BOB)
@@ -45,6 +51,15 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
 
     done, refunded, returned, refused = "call 0>1", "call 0>1!, refund 1>0", "call 0>1, result 1>0", "call 0>1!, result 1>0"
     cheap_call, cheap_ask = send("send", 1, probe, COIN, 200_000, BOB, note), call("ask", 1, probe, note, COIN, 100_000)
+    to_owner = ", transfer 1>0" if rules.returns_alias_coins else ""
+    alias = "0x" + alias_of(0, bytes.fromhex(ALICE[2:])).hex()
+
+    def funded(data: bytes, expected: str) -> Case:
+        return Case(probe, 3 * COIN, call("fundAliasAndAsk", COIN, data), f"transfer 0>1, {expected}, result 1>0")
+
+    def underpaid(to: str, data: bytes, base_fees: tuple[int, int, int], gwei: int, expected: str, if_skipped: str) -> Case:
+        return Case(to, COIN + LOW_FEE, data, expected if rules.runs_underpaid_calls else if_skipped, base_fees, prepaid_price=gwei * 10**9)
+
     return {
         "a transfer runs no code": Case(outbox, COIN, send("transfer", 1, probe), "transfer 0>1"),
         "an account gets its unused fee there": direct(note, done, 2 * COIN),
@@ -53,10 +68,19 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
         "out of gas": direct(call("spin"), refunded, 2 * COIN),
         "a halt uses all gas": direct(call("returnBytes", 2**200), refunded),
         "too little gas for the work": direct(note, refunded, gas=45_000),
-        "an address without code keeps the amount": direct(b"\1" * 2000, done, 2 * COIN, to=BOB),
+        "coins and data for no code": direct(b"\1" * 2000, refunded if rules.refunds_calls_without_code else done, 2 * COIN, to=BOB),
+        "only coins for no code": direct(b"", done, 2 * COIN, to=BOB),
+        "only data for no code": direct(note, done, to=BOB),
+        "coins and data for a precompile": direct(note, done, 2 * COIN, to=IDENTITY),
         "coins paid to the alias": direct(call("payBack", COIN), done, 2 * COIN),
+        "the callee and another contract pay the alias": direct(call("payOrigin", COIN, COIN // 4), done + to_owner, 2 * COIN),
+        "a reverted payment to the alias": direct(call("regretPayment", COIN, False), done + to_owner, 2 * COIN),
+        "a halted payment to the alias": direct(call("regretPayment", COIN, True), done + to_owner, 2 * COIN),
+        "a call of the sender's own alias": direct(b"", done + to_owner, COIN, to=alias),
+        "earlier coins of the alias": funded(call("payBack", COIN // 4), done + to_owner),
+        "a failed call leaves the alias's coins": funded(refuse, "call 0>1!"),
         "a gas refund": direct(call("setAndClear"), done),
-        "a call that is not run": Case(outbox, COIN + LOW_FEE, cheap_call, refunded, (0, SPIKE, 0)),
+        "an underpaid call": underpaid(outbox, cheap_call, (0, SPIKE, 0), 5, done, refunded),
         "a delivery sends a message": direct(call("run", outbox, COIN, onward), "call 0>1, transfer 1>2", COIN),
         "a failed delivery sends none": direct(call("runAndRevert", outbox, COIN, onward), refunded, COIN),
         "reverted sends": direct(call("runBetweenReverts", outbox, COIN, onward), "call 0>1, transfer 1>2", 2 * COIN, gas=600_000),
@@ -69,7 +93,8 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
         "an alias gets no refund": told(call("tell", 2, probe, note, 0), refunded, COIN),
         "a callback": asked(note, returned, 2 * COIN),
         "a callback after a revert": asked(refuse, refused, 2 * COIN),
-        "a callback after no code": asked(note, returned, COIN, to=BOB),
+        "a callback after no code": asked(note, refused if rules.refunds_calls_without_code else returned, COIN, to=BOB),
+        "a callback after only coins for no code": asked(b"", returned, COIN, to=BOB),
         "a result brings coins paid to the alias": asked(call("payBack", COIN), returned, 2 * COIN),
         "a long result is truncated": asked(call("returnBytes", 3000), returned),
         "a callback that reverts": asked(call("returnBytes", 7), returned + "!"),
@@ -79,8 +104,8 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
         "a callback lacks the gas for cold storage": Case(probe, COIN, call("bumpAndAsk", 35_000), returned + "!"),
         "a callback lacks the gas for a cold account": Case(probe, COIN, call("bumpAndAsk", 45_000), returned + "!"),
         "a call pays for a second contract": direct(call("bump"), done),
-        "a callback after a call that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, refused, (0, SPIKE, 0)),
-        "a callback that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, returned + "!", (SPIKE, 0, 0)),
+        "a callback after an underpaid call": underpaid(probe, cheap_ask, (0, SPIKE, 0), 4, returned, refused),
+        "an underpaid callback": underpaid(probe, cheap_ask, (SPIKE, 0, 0), 2, returned, returned + "!"),
     }
 
 

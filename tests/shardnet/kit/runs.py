@@ -55,7 +55,7 @@ def forge_input(watched: list[str], cases: list[Case]) -> str:
     return "0x" + encode(["address", "address[]", "(address,uint256,bytes,uint256[3],uint8[2])[]"], [ALICE, watched, rows]).hex()
 
 
-def forge_run(log_data: str) -> Run:
+def forge_run(log_data: str, case: Case) -> Run:
     """Decode the log that Cases.t.sol emitted for one case."""
     (encoded,) = decode(["bytes"], bytes.fromhex(log_data[2:]))
     rows, *shards = decode([f"{_DELIVERY}[]", *["uint256[]"] * 3], encoded)
@@ -68,7 +68,7 @@ def forge_run(log_data: str) -> Run:
             _logs([(emitter, topics[0], data) for topics, data, emitter in logs], success),
             id,
             gas,
-            FORGE_BASE_FEE,
+            case.prepaid_price if case.base_fees[destination] else FORGE_BASE_FEE,
         )
         for id, kind, source, destination, sender, to, _, success, output, gas, logs in rows
     ]

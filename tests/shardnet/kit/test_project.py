@@ -14,6 +14,7 @@ import pytest
 
 from primitives.dev_accounts import COIN
 from primitives.receipts import alias_of
+from primitives.rules import BLOCK_RULES, NEWEST
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import Artefact, abi_type, artefact
 from shardnet.client.abis import load_abis
@@ -25,7 +26,7 @@ from tests.e2e.harness import ROOT
 from tests.shardnet.client.test_decoding import clone_of, creation, forwarding, returning
 from tests.shardnet.dev.output.support import Dev, running_dev
 from tests.shardnet.dev.support import wait_until
-from tests.shardnet.kit.cases import ALICE, BOB, cases, drawn_failures
+from tests.shardnet.kit.cases import ALICE, BOB, IDENTITY, cases, drawn_failures
 from tests.shardnet.kit.runs import forge_input, forge_run, network_run
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -53,7 +54,7 @@ GAS_ERRORS = {
 MISUSES = {
     "lostLog": "use takeLogs",
     "unknownShard": "no such shard",
-    "unknownRules": "version 3 or 4",
+    "unknownRules": "version 3, 4 or 5",
     "tooManyMessages": "1 to 4096 messages",
     "secondStart": "call it once",
     "externalCall": "not through an external call",
@@ -221,7 +222,7 @@ def test_forge_trace_shows_each_delivery_once_and_hides_the_relay(project: Path)
     assert set(re.findall(r"VM::(\w+)", trace)) == {"pauseTracing", "resumeTracing", "assertTrue", "assertApproxEqAbs"}
     assert re.findall(r"Probe::(\w+)", trace) == ["bumpAndAsk", "returnBytes", "onCrossShardResult"]
     # The first run of this callback succeeds, because its storage is warm.
-    assert "[Revert]" in run(project, "forge", "test", "--match-test", "callbackLacksGas", "-vvvv")
+    assert "EvmError" in run(project, "forge", "test", "--match-test", "callbackLacksGas", "-vvvv")
     trace = run(project, "forge", "test", "--match-test", "misuse_constructor", "-vvv", check=False)
     assert re.search(r"→ new .*\n.*\[Revert\] (Odd|0x922e883a)", trace), trace
 
@@ -256,21 +257,22 @@ def test_example_project_passes_under_pytest(project: Path) -> None:
     assert "3 passed" in run(project, sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
 
 
-@pytest.mark.parametrize("rules", [pytest.param("0", id="default"), pytest.param("3", marks=pytest.mark.release)])
+@pytest.mark.parametrize("rules", [pytest.param("0", id="default"), *(pytest.param(each, marks=pytest.mark.release) for each in "34")])
 def test_forge_relay_delivers_messages_like_a_real_network(project: Path, rules: str) -> None:
     options = [] if rules == "0" else ["--rules", rules]
     with start_network(shards=3, args=["--quiet", *options], folder=project) as network:
         probe = network.deploy_everywhere("Probe").address
         contract = Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]})
-        table = cases(contract, probe) | drawn_failures(contract, probe, seed=int(rules))
-        watched = [ALICE, BOB, probe, *("0x" + alias_of(0, bytes.fromhex(sender[2:])).hex() for sender in (ALICE, probe))]
+        table = cases(contract, probe, BLOCK_RULES[int(rules) or NEWEST]) | drawn_failures(contract, probe, seed=int(rules))
+        watched = [ALICE, BOB, IDENTITY, probe, *("0x" + alias_of(0, bytes.fromhex(sender[2:])).hex() for sender in (ALICE, probe))]
         results = forge_test(project, "--match-contract", "Cases", CASES=forge_input(watched, list(table.values())), RULES=rules)
         limits = network.shards[0].rpc("eth_getStorageAt", "0x" + OUTBOX.hex(), hex(OUTBOX_CONTRACT.slots["limits"]), "latest")
         assert results["test_limits"]["logs"][-1]["data"].endswith(limits[2:])
         result = results["test_cases"]
         assert result["status"] == "Success", result["reason"]
-        relayed = [forge_run(log["data"]) for log in result["logs"] if len(log["topics"]) == 1 and log["address"] != probe.lower()]
-        for (name, case), forge in zip(table.items(), relayed, strict=True):
+        relayed = [log["data"] for log in result["logs"] if len(log["topics"]) == 1 and log["address"] != probe.lower()]
+        for (name, case), log_data in zip(table.items(), relayed, strict=True):
+            forge = forge_run(log_data, case)
             real = network_run(network, probe, watched, case)
             assert ", ".join(each.summary for each in real.deliveries) == case.expected, name
             assert (forge.deliveries, forge.counters) == (real.deliveries, real.counters), name

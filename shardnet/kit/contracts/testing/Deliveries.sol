@@ -4,7 +4,9 @@ pragma solidity >=0.8.22 <0.10.0;
 import {INBOX} from "../IInbox.sol";
 import {ICrossShardCaller, OUTBOX} from "../IOutbox.sol";
 import {Cheats, Log, cheats} from "./Cheats.sol";
+import {AliasPayments} from "./relay/AliasPayments.sol";
 import {Forge} from "./relay/Forge.sol";
+import {Genesis} from "./Genesis.sol";
 import {Message, Messages, Payload, SentKind} from "./Messages.sol";
 import {Warmth} from "./Warmth.sol";
 
@@ -47,13 +49,23 @@ library Deliveries {
     uint256 private constant VALUE_GAS = 9000;
     uint256 private constant PRICE_FLOOR_QUOTIENT = 8;
     uint256 private constant RETURN_DATA_BYTES_MAX = 1024;
+    bytes32 private constant OUTBOX_THIS_BLOCK_SLOT = bytes32(uint256(2));
     uint256 private constant OUTBOX_CALLERS_SLOT = 198;
     uint256 private constant INBOX_ACCUMULATORS_SLOT = 64;
     bytes32 private constant INBOX_MESSAGE_SLOT = bytes32(uint256(129));
-    /// `Genesis` fills this slot of Inbox, by the version of the rules.
-    bytes32 private constant CREDIT_GAS_SLOT = keccak256("shardnet-kit.creditGas");
+    /// From this protocol version on, an alias's coins go to its owner, a call with coins and data needs code, and no base fee skips a call.
+    uint32 private constant SAFE_DELIVERY_RULES = 5;
 
-    struct Call { address caller; bytes data; uint256 amount; uint256 gasLimit; uint256 intrinsicGas; }
+    struct Call {
+        address caller;
+        bytes data;
+        uint256 amount;
+        uint256 gasLimit;
+        uint256 intrinsicGas;
+        /// Whether `run` must set `change`, the wei that the callee itself pays to the caller.
+        bool countsChange;
+        uint256 change;
+    }
 
     /// The failure that a test forces on a delivery.
     enum Forced { Skip, OutOfGas, None }
@@ -76,14 +88,14 @@ library Deliveries {
         if (sent.kind == SentKind.Credit) {
             delivery.kind = sent.sender == address(OUTBOX) ? MessageKind.Refund : MessageKind.Transfer;
             delivery.success = true;
-            delivery.gasUsed = uint256(cheats.load(address(INBOX), CREDIT_GAS_SLOT));
+            (delivery.gasUsed,) = Genesis.valuesOf(Genesis.installedRules());
             mint(sent.to, sent.amount);
         } else if (sent.kind == SentKind.Result) {
             delivery.kind = MessageKind.Result;
             deliverResult(sent, delivery, baseFee, forced);
         } else {
             delivery.kind = MessageKind.Call;
-            bool isRunnable = forced != Forced.Skip && PRICE_FLOOR_QUOTIENT * (sent.fee / sent.gasLimit) >= baseFee;
+            bool isRunnable = forced != Forced.Skip && !isTooCheap(sent.fee / sent.gasLimit, baseFee);
             sendBack(sent, delivery, isRunnable ? deliverCall(sent, delivery, baseFee, forced) : sent.amount + sent.fee);
         }
         add(address(INBOX), bytes32(uint256(message.source)), 1 + ((sent.amount + sent.fee) << 64));
@@ -96,13 +108,29 @@ library Deliveries {
         bytes memory data = Messages.slice(sent.data, sent.kind == SentKind.CallWithCallback ? 8 : 0, sent.data.length);
         uint256 tokens = tokensIn(data);
         address caller = INBOX.aliasOf(delivery.source, sent.sender);
+        Call memory call = Call(caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens, hasSafeDeliveries(), 0);
         mint(caller, sent.amount);
         if (forced == Forced.OutOfGas) delivery.gasUsed = sent.gasLimit;
-        else run(delivery, Call(caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens));
+        else if (!isAstray(call, sent.to)) run(delivery, call);
         if (delivery.gasUsed < BASE_GAS + 10 * tokens) delivery.gasUsed = BASE_GAS + 10 * tokens;
+        if (delivery.success && call.countsChange && caller.balance > call.change) payOwner(delivery, caller, caller.balance - call.change);
         uint256 fromAlias = delivery.success ? caller.balance : sent.amount;
         cheats.deal(caller, caller.balance - fromAlias);
         return fromAlias + sent.fee - min(baseFee, sent.fee / sent.gasLimit) * delivery.gasUsed;
+    }
+
+    /// Return whether a call must fail because it would leave coins at an address that cannot run its data.
+    function isAstray(Call memory call, address to) private view returns (bool) {
+        return call.amount != 0 && call.data.length != 0 && hasSafeDeliveries() && !Messages.runsCode(to) && !Messages.isPrecompile(to);
+    }
+
+    /// Transfer `amount` wei from the alias `caller` to the sender of a call. As with a refund, the limits of a block do not apply.
+    function payOwner(Delivery memory delivery, address caller, uint256 amount) private {
+        bytes32 sentInBlock = cheats.load(address(OUTBOX), OUTBOX_THIS_BLOCK_SLOT);
+        Forge.store(address(OUTBOX), OUTBOX_THIS_BLOCK_SLOT, 0);
+        Forge.prank(caller);
+        OUTBOX.transfer{value: amount}(delivery.source, delivery.sender);
+        Forge.store(address(OUTBOX), OUTBOX_THIS_BLOCK_SLOT, sentInBlock);
     }
 
     /// Pay a call's refund here, or send it to the source, with the result if the call has a callback.
@@ -125,11 +153,11 @@ library Deliveries {
         add(address(OUTBOX), keccak256(abi.encode(OUTBOX_CALLERS_SLOT, sent.to)), 1 << 64);
         mint(sent.refundTo, sent.amount);
         // With --isolate or --gas-report, forge runs calls at a base fee of zero, so Outbox takes no escrow.
-        if (forced != Forced.Skip && (escrow == 0 || PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee)) {
+        if (forced != Forced.Skip && (escrow == 0 || !isTooCheap(escrow / sent.gasLimit, baseFee))) {
             bytes memory data = Messages.slice(sent.data, 33, sent.data.length);
             data = abi.encodeCall(ICrossShardCaller.onCrossShardResult, (id, sent.data[32] != 0, data));
             if (forced == Forced.OutOfGas) delivery.gasUsed = sent.gasLimit;
-            else run(delivery, Call(address(INBOX), data, 0, sent.gasLimit, BASE_GAS));
+            else run(delivery, Call(address(INBOX), data, 0, sent.gasLimit, BASE_GAS, false, 0));
             escrow -= min(baseFee, escrow / sent.gasLimit) * delivery.gasUsed;
         }
         mint(sent.refundTo, escrow);
@@ -146,14 +174,23 @@ library Deliveries {
         cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, 0);
     }
 
-    /// Run a call that forge makes a transaction. Its storage is cold already, so it runs once, and a gas report counts it once.
+    /// Run a call that forge makes a transaction. Its storage is cold already, so it runs only once, unless it pays the alias.
     function runIsolated(Delivery memory delivery, Call memory call, uint256 available) private {
+        uint256 earlierCoins = call.caller.balance - call.amount;
+        uint256 snapshot = cheats.snapshotState();
         // Forge adds the base gas to the limit, and then charges for it and for the data.
         uint256 dataGas = 4 * tokensIn(call.data);
         uint256 used = attempt(delivery, call, available + dataGas, true).gasTotalUsed;
         // Forge reports no gas for a transaction that halts, for example for lack of gas. Such a call uses all of it.
         if (!delivery.success && used < BASE_GAS) used = type(uint256).max;
         delivery.gasUsed = call.intrinsicGas + min(available, used - min(used, BASE_GAS + dataGas));
+        // A recording replaces the test's own, and can lower the gas of all later calls. So it starts only when the payer must be found.
+        if (call.countsChange && delivery.success && call.caller.balance > earlierCoins) {
+            undo(snapshot, new address[](0));
+            attempt(delivery, call, available + dataGas, false);
+            call.change = AliasPayments.changeIn(Forge.takeAccesses(), delivery.to, call.caller);
+        }
+        cheats.deleteStateSnapshot(snapshot);
     }
 
     /// Run a call within the test's transaction, and add the gas of cold storage and accounts.
@@ -175,7 +212,9 @@ library Deliveries {
         // that the test has written is then too cheap. A forge that warms nothing may also have charged for a cold account already.
         if (gas.gasTotalUsed < available && (gas.gasTotalUsed + coldGas > available - available / 64 || hasOther(cold, isWarmed))) {
             gas = repeat(delivery, call, available - min(available, coldGas), snapshot, cold);
+            if (call.countsChange && call.caller.balance != 0) accesses = Forge.takeAccesses();
         }
+        if (call.countsChange) call.change = AliasPayments.changeIn(accesses, delivery.to, call.caller);
         cheats.deleteStateSnapshot(snapshot);
         delivery.gasUsed = call.intrinsicGas + min(available, gas.gasTotalUsed + coldGas);
         if (delivery.success && gas.gasRefunded > 0) delivery.gasUsed -= min(uint64(gas.gasRefunded), delivery.gasUsed / 5);
@@ -194,11 +233,12 @@ library Deliveries {
         return attempt(delivery, call, available, true);
     }
 
-    /// Undo an attempt and drop its logs. Then cool the accounts `cold`.
+    /// Undo an attempt and drop its logs. Then cool the accounts `cold`, and restart the recording of accesses.
     function undo(uint256 snapshot, address[] memory cold) private {
         cheats.revertToState(snapshot);
         cheats.getRecordedLogs();
         for (uint256 i; i < cold.length; i++) if (cold[i] != address(INBOX)) Warmth.cool(cold[i]);
+        Forge.recordAccesses();
     }
 
     /// Call the recipient with `available` gas. Record success and output in `delivery`, and return forge's measurement.
@@ -218,6 +258,15 @@ library Deliveries {
         bool isHalt = !delivery.success && delivery.output.length == 0 && spent >= available + (call.amount == 0 ? 0 : VALUE_GAS);
         if (call.amount != 0) available += STIPEND_GAS;
         if (isHalt && gas.gasTotalUsed != 0 && gas.gasTotalUsed < available) gas.gasTotalUsed = uint64(available);
+    }
+
+    /// Return whether a call or callback that has prepaid `price` wei per gas is skipped in a block with this base fee.
+    function isTooCheap(uint256 price, uint256 baseFee) private view returns (bool) {
+        return PRICE_FLOOR_QUOTIENT * price < baseFee && !hasSafeDeliveries();
+    }
+
+    function hasSafeDeliveries() private view returns (bool) {
+        return Genesis.installedRules() >= SAFE_DELIVERY_RULES;
     }
 
     /// Return the size of call data in the tokens of EIP-7623.

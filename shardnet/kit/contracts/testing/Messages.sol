@@ -62,6 +62,11 @@ library Messages {
         return code.length != 0;
     }
 
+    /// Return whether `account` is one of Osaka's precompiles.
+    function isPrecompile(address account) internal pure returns (bool) {
+        return (account >= address(0x01) && account <= address(0x11)) || account == address(0x100);
+    }
+
     /// Return the bytes of `data` from `start` up to `end`, or up to its end if it is shorter.
     function slice(bytes memory data, uint256 start, uint256 end) internal pure returns (bytes memory part) {
         part = new bytes((end < data.length ? end : data.length) - start);

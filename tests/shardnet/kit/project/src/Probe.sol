@@ -2,6 +2,7 @@
 pragma solidity ^0.8.24;
 
 import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
+import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
 import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
 
 /// A second contract with storage, for the gas of cold accounts and slots.
@@ -11,10 +12,16 @@ contract Ledger {
     function bump() external { for (uint256 i; i < 4; i++) cells[i]++; }
 }
 
+/// Pays an account from another address than its caller's.
+contract Debtor {
+    function pay(address to) external payable { payable(to).transfer(msg.value); }
+}
+
 /// Does whatever a test asks of it, and logs what it sees.
 contract Probe is ShardApp {
     uint256 public count;
     Ledger public immutable ledger = new Ledger();
+    Debtor private immutable debtor = new Debtor();
 
     event Seen(uint32 here, uint256 chainId, uint32 source, address sender, address caller, address origin, uint256 value);
     event Result(bool success, bytes data, uint32 source, address sender);
@@ -54,6 +61,31 @@ contract Probe is ShardApp {
         try this.runAndRevert(to, value, data) {} catch {}
         run(to, 2 * value, data);
         try this.runAndRevert(to, 0, data) {} catch {}
+    }
+
+    /// Pay `own` wei to the origin, between two payments of `other` wei that another contract makes.
+    function payOrigin(uint256 own, uint256 other) external payable {
+        debtor.pay{value: other}(tx.origin);
+        payable(tx.origin).transfer(own);
+        debtor.pay{value: other}(tx.origin);
+    }
+
+    /// Pay the origin in a call that fails. Then let another contract pay as much.
+    function regretPayment(uint256 amount, bool isHalt) external payable {
+        try this.payAndFail{gas: 30_000}(amount, isHalt) {} catch {}
+        debtor.pay{value: amount}(tx.origin);
+    }
+
+    function payAndFail(uint256 amount, bool isHalt) external {
+        payable(tx.origin).transfer(amount);
+        if (isHalt) assembly { mstore(not(0), 0) }
+        revert Refused("after the payment");
+    }
+
+    /// Transfer `amount` wei to this contract's alias on shard 1, and then make a call there.
+    function fundAliasAndAsk(uint256 amount, bytes memory data) external payable {
+        OUTBOX.transfer{value: amount}(1, INBOX.aliasOf(0, address(this)));
+        callShardWithCallback(1, address(this), data, amount, msg.value - amount, 200_000, 100_000);
     }
 
     function tell(uint32 shard, address to, bytes memory data, uint256 amount) external payable {

@@ -7,7 +7,7 @@ import {Genesis} from "shardnet-kit/contracts/testing/Genesis.sol";
 import {Delivery, MessageKind, ShardTest, cheats} from "shardnet-kit/contracts/testing/ShardTest.sol";
 import {Probe} from "../src/Probe.sol";
 
-/// A forced failure equals a real one: a skip after a rise of the base fee, or a lack of gas in code that halts.
+/// A forced failure equals a real one: a lack of gas in code that halts, or before protocol version 5, a skip after a rise of the base fee.
 contract FailuresTest is ShardTest {
     address constant BOB = address(0xb0b);
     Probe probe;
@@ -24,16 +24,16 @@ contract FailuresTest is ShardTest {
         uint256 value = uint256(amount) + 0.001 ether;
         if (form % 3 == 0) probe.ask{value: value}(1, address(probe), data, amount, 100_000);
         else OUTBOX.send{value: value}(1, address(probe), amount, 100_000 + uint64(gas), form % 3 == 1 ? BOB : address(probe), data);
-        compare(1, isSkip);
+        compare(1, isSkip && rules() < 5);
     }
 
     function testFuzz_aCallback(bool isSkip, bool isRefused, uint64 amount, uint16 gas) external {
         bytes memory data = isRefused ? abi.encodeCall(Probe.refuse, ("no")) : abi.encodeCall(Probe.note, ());
         probe.ask{value: uint256(amount) + 0.01 ether}(1, address(probe), data, amount, 100_000 + uint64(gas));
         bytes32 id = relay(1)[0].id;
-        // With --isolate a callback has no price, so no base fee skips it.
+        // With --isolate a callback has no price, so no base fee skips it under any version.
         (,,, uint256 escrow,) = OUTBOX.awaitedCallback(id);
-        if (escrow != 0 || !isSkip) compare(0, isSkip);
+        if (!isSkip || (escrow != 0 && rules() < 5)) compare(0, isSkip);
         else cheats.assertEq(failMessage(MessageFailure.Skip).gasUsed, 21_000);
         cheats.assertTrue(OUTBOX.failedCallback(id) != 0 && probe.count() == 0);
     }
