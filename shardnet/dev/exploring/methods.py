@@ -90,6 +90,7 @@ class Exploring:
     async def _begin(self, context: Context, arguments: list[object]) -> object:
         """dev_beginExploring(snapshot, search): Starts watching the chains. Returns the session's id, or why the search cannot run."""
         # `dev` starts faster without these modules.
+        from shardnet.dev.exploring.model.network import origins_of
         from shardnet.dev.exploring.session import Session
 
         snapshot = parse_number(arguments[0], "argument 0")
@@ -101,7 +102,7 @@ class Exploring:
         self._sessions += 1
         self._session = Session(self._sessions, snapshot, self._network, self._abis)
         self._kit_agent = USER_AGENT.get()
-        return {"id": self._sessions}
+        return {"id": self._sessions, "neverSkips": not any(origin.can_skip_calls for origin in origins_of(self._network))}
 
     async def _guard(self, context: Context, arguments: list[object]) -> object:
         """dev_guardExploring(id): Waits, and returns whether the session lasts. If the client disconnects, undoes the search."""

@@ -8,15 +8,15 @@ const DELEGATION = "0xef0100";
 /** Holds an application's code while its job is forced to fail. It keeps that code, so that call trees can name it. */
 const PARKED = "0x000000000000000000000000000000000000a0b6";
 
-/** Return the failing variants of the ready deliveries and jobs. For messages, these are the ones that `dev_failMessage` accepts. */
-export async function possibleFailures(clients, backlog) {
+/** Return the failing variants of the ready deliveries and jobs. With `allowsSkips`, a message has all that `dev_failMessage` takes. */
+export async function possibleFailures(clients, backlog, allowsSkips) {
   const moves = [];
   const channels = new Set();
   for (const message of backlog.held) {
     const { kind, source, destination, to } = message;
     const channel = `${source}>${destination}`;
     if (!channels.has(channel) && ["call", "result"].includes(kind) && !isArrival(backlog, message)) {
-      moves.push([`${channel}>${SKIP}`, destination]);
+      if (allowsSkips) moves.push([`${channel}>${SKIP}`, destination]);
       if (await usesGas(clients[destination], to)) moves.push([`${channel}>${OUT_OF_GAS}`, destination]);
     }
     channels.add(channel);

@@ -49,7 +49,9 @@ export class OrderRun {
     this.scheduler = new Scheduler(clients, { retries, delayArrivals }, this.decoding, (subject, mistake) => this.note(subject, mistake));
   }
 
-  async start() {
+  /** `allowsSkips` makes a skip one of the failures that can be forced. */
+  async start(allowsSkips) {
+    this.allowsSkips = allowsSkips;
     // An order is never changed. A move's `name` is a user's name, SOURCE>DESTINATION, or the name of a job's origin. Its `cause` is the id
     // of the step, or of the step that the message stems from. order-count.js describes `choices`, and order-jobs.js the `backlog`.
     // `deliveries` has details as those of #details for each line, or undefined for a step. order-activity.js describes `activities`.
@@ -190,7 +192,7 @@ export class OrderRun {
 
   async #withForcible(order) {
     const hasBudget = !order.recovery && forcedIn(order).length < this.failuresMax;
-    const forcible = hasBudget ? await possibleFailures(this.clients, order.backlog) : [];
+    const forcible = hasBudget ? await possibleFailures(this.clients, order.backlog, this.allowsSkips) : [];
     this.couldFail ||= forcible.length > 0;
     return { ...order, forcible };
   }

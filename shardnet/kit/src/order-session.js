@@ -6,12 +6,15 @@ import { rpc } from "./rpc.js";
 /** Return the error for a scenario that the search over states cannot run. */
 export const refusal = (reason) => new Error(`search: "states" cannot run, because ${printable(reason)}: use search: "delays".`);
 
-/** Return the id of a session in `dev`. If this process dies, `dev` reverts to `snapshot`. */
+/**
+ * Begin a session in `dev`, and return its `id`. If this process dies, `dev` reverts to `snapshot`.
+ * Also return `neverSkips`, which is true if the network's protocol version runs every call and callback, however high the base fee is.
+ */
 export async function beginSession(client, snapshot, searchesStates) {
   const begun = await rpc(client, "dev_beginExploring", snapshot, searchesStates ? "states" : "orders");
   if (begun.refusal) throw refusal(begun.refusal);
   if (searchesStates && client.transport?.type === "http") guard(client.transport.url, begun.id).catch(() => {});
-  return begun.id;
+  return begun;
 }
 
 /** End a session, and print its cautions. `id` is null if the session has not begun. */

@@ -78,8 +78,9 @@ export async function explore(clients, users, invariant, options = {}) {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
     await request("anvil_setLoggingEnabled", isReplay);
-    session = await beginSession(clients[0], snapshot, searchesStates);
-    await run.start();
+    const { id, neverSkips } = await beginSession(clients[0], snapshot, searchesStates);
+    session = id;
+    await run.start(isReplay || !neverSkips);
     for (const mistake of missingParts(run, options)) run.mistakes.add(mistake);
     if (isReplay) {
       const { order, cautions } = await runReplay(run, replay);

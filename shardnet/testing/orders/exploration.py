@@ -67,7 +67,15 @@ def explore(
         retries = options.retries
         budget = failures_max if replay is None else failures_in(replay)
         run = OrderRun(
-            shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover, delay_arrivals=options.delay_arrivals
+            shards,
+            users,
+            invariant,
+            always,
+            retries=retries,
+            failures_max=budget,
+            allows_skips=replay is not None or not session.never_skips,
+            recover=recover,
+            delay_arrivals=options.delay_arrivals,
         )
         stack.enter_context(_noting_order(run, users, orders))
         run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
@@ -75,7 +83,7 @@ def explore(
             orders_max = min(orders_max, FIRST_ORDERS_MAX) if searches_states else orders_max
             exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=options.fail_fast, is_strict=is_strict)
             if searches_states and not run.mistakes and not (options.fail_fast and _by_assertion(orders)):
-                exploration = search_states(shards, session, run, orders, options, show)
+                exploration = search_states(shards, session.id, run, orders, options, show)
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
             orders.append(order)

@@ -19,14 +19,15 @@ from shardnet.testing.shards import Shard
 _DELEGATION = "0xef0100"
 
 
-def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
-    """Return the failing variants of the ready deliveries and jobs. For messages, these are the ones that `dev_failMessage` accepts."""
+def possible_failures(shards: Sequence[Shard], backlog: Backlog, *, allows_skips: bool) -> Moves:
+    """Return the failing variants of the ready deliveries and jobs. With `allows_skips`, a message has all that `dev_failMessage` takes."""
     moves: Moves = {}
     channels = set()
     for held in backlog.held:
         channel = f"{held.source}>{held.destination}"
         if channel not in channels and held.kind in ("call", "result") and not backlog.is_arrival(held):
-            moves[f"{channel}>{SKIP}"] = held.destination
+            if allows_skips:
+                moves[f"{channel}>{SKIP}"] = held.destination
             if _uses_gas(shards[held.destination], held.to):
                 moves[f"{channel}>{OUT_OF_GAS}"] = held.destination
         channels.add(channel)

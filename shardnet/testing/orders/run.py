@@ -43,6 +43,7 @@ class OrderRun:
         *,
         retries: bool = True,
         failures_max: int = 0,
+        allows_skips: bool = False,
         recover: Sequence[Step] = (),
         delay_arrivals: bool = False,
     ) -> None:
@@ -51,6 +52,7 @@ class OrderRun:
         # The recovery has only one order, so its steps need not promise a shard.
         self.steps = {**users, _RECOVERY: [replace(step, shard=None) for step in recover]}
         self.failures_max = failures_max
+        self._allows_skips = allows_skips
         self.could_fail = False
         """Whether any message or job could have been forced to fail."""
         self.invariant = invariant
@@ -180,7 +182,7 @@ class OrderRun:
 
     def _with_forcible(self, order: Order) -> Order:
         has_budget = order.recovery is None and len(order.forced) < self.failures_max
-        forcible = possible_failures(self._shards, order.backlog) if has_budget else {}
+        forcible = possible_failures(self._shards, order.backlog, allows_skips=self._allows_skips) if has_budget else {}
         self.could_fail |= bool(forcible)
         return replace(order, forcible=forcible)
 

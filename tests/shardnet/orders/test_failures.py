@@ -1,4 +1,4 @@
-"""Python and the kit agree on forced failures, and `explore` tries exactly those that the node accepts."""
+"""Python and the kit agree on forced failures, and `explore` tries exactly those that the network's protocol version can cause."""
 
 import re
 from random import Random
@@ -126,7 +126,9 @@ def test_the_search_tries_the_failures_that_the_node_accepts(network, code, expe
     network.shards[1].rpc("anvil_setCode", text(PAYEE), code or "0x5f")
     call = ("send", 1, PAYEE, 0, 100_000, PAYEE, b"") if code else ("transfer", 1, PAYEE)
     network.shards[0].send(text(OUTBOX), OUTBOX_CONTRACT.encode_call(*call), value=FEE)
-    assert list(possible_failures(network.shards, Backlog(held=tuple(network.held_messages())))) == [f"0>1>{each}" for each in expected]
+    backlog = Backlog(held=tuple(network.held_messages()))
+    assert list(possible_failures(network.shards, backlog, allows_skips=True)) == [f"0>1>{each}" for each in expected]
+    assert list(possible_failures(network.shards, backlog, allows_skips=False)) == [f"0>1>{each}" for each in expected if each != SKIP]
     for failure in (SKIP, OUT_OF_GAS):
         snapshot = network.snapshot()
         if failure in expected:
@@ -135,6 +137,22 @@ def test_the_search_tries_the_failures_that_the_node_accepts(network, code, expe
             with pytest.raises(UserError, match="cannot"):
                 network.fail_message(0, 1, failure)
         network.revert(snapshot)
+
+
+def test_both_kits_try_skips_before_protocol_version_5(tmp_path) -> None:
+    case = {"users": {"alice": ["buys"]}, "options": {"search": "delays", "failures_max": 1}}
+    with start_network(shards=2, args=["--quiet", "--rules", "4"], folder=tmp_path, adapters="layerzero") as network:
+        shop = Shop(network)
+        summary = shop.explore(case).summary
+        argument = {"url": network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "runs": [[case, None]]}
+        ((_, kit_summary, orders),) = run_in_kit(tmp_path, "outcomes.js", argument)
+        # The only real order has no failure, so the model must find the skip.
+        options = {"search": "states", "failures_max": 1, "orders_max": 1}
+        with pytest.raises(OrderFailed) as found:
+            shop.explore(case | {"invariant": "alice has tickets", "options": options})
+    assert summary == kit_summary == "Ran 5 orders (all that are distinct), and none failed. 4 had a forced failure."
+    assert {"alice,0>1>skip,1>0", "alice,0>1,1>0>skip"} < set(orders)
+    assert found.value.replay == "alice,0>1>skip,1>0"
 
 
 def test_a_contract_lists_its_events_of_one_name(shop, network) -> None:

@@ -9,7 +9,7 @@ from tests.shardnet.states.support import STATES, seen_by
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 CONSTANT_FEE = "7"
 """The highest base fee that no block lowers."""
-NETWORKS = [(2, 3, "osaka"), (3, 4, "osaka"), (3, 3, "osaka"), (2, 4, "amsterdam")]
+NETWORKS = [(2, 3, "osaka"), (3, 5, "osaka"), (3, 4, "osaka"), (2, 5, "amsterdam")]
 SCENARIOS_PER_NETWORK = 26
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.receipts import alias_of
 from shardnet.testing import OrderFailed
 from tests.shardnet.states.support import users
 
@@ -56,8 +57,18 @@ def test_a_forced_failure_and_the_recovery_are_replayed(probes):
     failure = failure_of(
         probes, users(alice=[probes.asks("add()")]), lambda: probes.there.read.count() == 2, failures_max=1, recover=recover
     )
-    assert failure.replay == "alice,0>1>skip,1>0"
+    assert failure.replay == "alice,0>1>out-of-gas,1>0"
     assert failure.lines[-1] == "recovery: acts 1"
+
+
+def test_the_transfer_of_an_aliass_coins_is_a_message_of_its_own(probes):
+    alias = "0x" + alias_of(0, bytes.fromhex(probes.here.address[2:])).hex()
+    scenario = users(alice=[probes.asks("add()")], bob=[lambda: probes.far.send(alias, value=7)])
+    failure = failure_of(probes, scenario, lambda: probes.far.balance(alias) == 7)
+    assert failure.lines[-1] == "shard 0 receives the transfer from line 3"
+    before = probes.here.shard.balance(probes.here.address) - 10**16
+    seen = probes.seen(scenario, lambda: (probes.far.balance(alias), probes.here.shard.balance(probes.here.address) - before))
+    assert seen == {(7, 0), (0, 7)}
 
 
 def test_time_that_a_step_moves_is_found(probes):

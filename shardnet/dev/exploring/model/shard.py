@@ -64,6 +64,11 @@ class Origin(NamedTuple):
     height: int
     next_block: NextBlock
 
+    @property
+    def can_skip_calls(self) -> bool:
+        """Whether a rising base fee could skip a call or callback on this shard, as it can before protocol version 5."""
+        return not self.genesis.parameters.block_rules(self.next_block.version).runs_underpaid_calls
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Version:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from shard.failures import FAILURES, can_fail, failure_edit
+from shard.failures import FAILURES, Failure, can_fail, failure_edit
 from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.scheduling import immediate_messages
 from shardnet.dev.exploring.errors import Unsupported
@@ -27,7 +27,10 @@ class Deliveries:
 
     def failures_of(self, message: Message) -> list[str]:
         """Return the failures that a real network may cause. An adapter's standard delivers its messages in the end."""
-        return list(FAILURES) if can_fail(message.receipt) and not self._is_carrier(message) else []
+        if not can_fail(message.receipt) or self._is_carrier(message):
+            return []
+        can_skip = self._stage.network.shards[message.receipt.destination].origin.can_skip_calls
+        return [name for name, failure in FAILURES.items() if can_skip or failure is not Failure.SKIP]
 
     async def effect(self, world: World, message: Message, failure: str | None = None) -> Effect | None:
         """Return the effect of a delivery, or None if the message cannot have that failure here."""
