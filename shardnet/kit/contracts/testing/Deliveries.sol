@@ -53,7 +53,7 @@ library Deliveries {
     uint256 private constant OUTBOX_CALLERS_SLOT = 198;
     uint256 private constant INBOX_ACCUMULATORS_SLOT = 64;
     bytes32 private constant INBOX_MESSAGE_SLOT = bytes32(uint256(129));
-    /// From this protocol version on, an alias's coins go to its owner, a call with coins and data needs code, and no base fee skips a call.
+    /// From this protocol version on, an alias's coins go to its owner, coins with data need code, and no base fee skips a call.
     uint32 private constant SAFE_DELIVERY_RULES = 5;
 
     struct Call {

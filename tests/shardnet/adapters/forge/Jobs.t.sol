@@ -127,22 +127,6 @@ contract JobsTest is Support {
         cheats.assertTrue(outcomes[1].kind == MessageKind.Job && outcomes[1].amount == 3 && outcomes[2].amount == 9);
     }
 
-    function test_anUndeliveredMessageIsListedAndResent() external {
-        allowFailedJobs(true);
-        bytes32 id = send(1, new bytes(3000), options(200_000, 5));
-        setBaseFee(1000 gwei);
-        assertJob(relay(), abi.encodeWithSelector(JobErrors.MessageUndelivered.selector, id, ""));
-        setBaseFee(1 gwei);
-        bytes32 next = send(1, "next");
-        assertJob(relay(), abi.encodeWithSelector(IAdapter.JobBlocked.selector, next));
-        PendingJob[] memory jobs = pendingJobs();
-        cheats.assertTrue(jobs.length == 2 && jobs[0].status == JobStatus.Undelivered && jobs[0].destination == 1);
-        resendJob(jobs[0]);
-        allowFailedJobs(false);
-        cheats.assertEq(relay().length, 2);
-        cheats.assertTrue(count(new bytes(3000)) == 1 && count("next") == 1 && pendingJobs().length == 0);
-    }
-
     function testFuzz_aFailedCarrierGivesAnUndeliveredJob(bool isSkip, bool isLong, bool hasCoins) external {
         bytes memory payload = new bytes(isLong ? 10_000 : 1);
         OUTBOX.transfer{value: 9}(2, BOB);
@@ -177,12 +161,6 @@ contract JobsTest is Support {
         runJob(pendingJobs()[0]);
     }
 
-    function test_misuse_undelivered() external {
-        send(1, "a");
-        setBaseFee(1000 gwei);
-        relay();
-    }
-
     function test_misuse_secondRun() external {
         holdJobs();
         send(1, "a");
@@ -190,5 +168,32 @@ contract JobsTest is Support {
         PendingJob memory job = pendingJobs()[0];
         runJob(job);
         runJob(job);
+    }
+}
+
+/// Before protocol version 5, a rise of the base fee skips an adapter's message.
+contract SkippedJobsTest is Support {
+    function rules() internal pure override returns (uint32) { return 4; }
+
+    function test_anUndeliveredMessageIsListedAndResent() external {
+        allowFailedJobs(true);
+        bytes32 id = send(1, new bytes(3000), options(200_000, 5));
+        setBaseFee(1000 gwei);
+        assertJob(relay(), abi.encodeWithSelector(JobErrors.MessageUndelivered.selector, id, ""));
+        setBaseFee(1 gwei);
+        bytes32 next = send(1, "next");
+        assertJob(relay(), abi.encodeWithSelector(IAdapter.JobBlocked.selector, next));
+        PendingJob[] memory jobs = pendingJobs();
+        cheats.assertTrue(jobs.length == 2 && jobs[0].status == JobStatus.Undelivered && jobs[0].destination == 1);
+        resendJob(jobs[0]);
+        allowFailedJobs(false);
+        cheats.assertEq(relay().length, 2);
+        cheats.assertTrue(count(new bytes(3000)) == 1 && count("next") == 1 && pendingJobs().length == 0);
+    }
+
+    function test_misuse_undelivered() external {
+        send(1, "a");
+        setBaseFee(1000 gwei);
+        relay();
     }
 }

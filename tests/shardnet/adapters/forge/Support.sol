@@ -3,6 +3,7 @@ pragma solidity ^0.8.24;
 
 import {ILayerZeroEndpointV2, MessagingParams} from "@layerzerolabs/lz-evm-protocol-v2/contracts/interfaces/ILayerZeroEndpointV2.sol";
 import {AdapterTest, Delivery, MessageKind, cheats} from "shardnet-kit/contracts/testing/AdapterTest.sol";
+import {Genesis} from "shardnet-kit/contracts/testing/Genesis.sol";
 import {Recorder} from "../src/Recorder.sol";
 
 /// A LayerZero endpoint on three shards, and a Recorder on each.
@@ -13,10 +14,12 @@ abstract contract Support is AdapterTest {
     Recorder recorder;
 
     function setUp() external {
-        startShards(3);
+        startShards(3, rules());
         endpoint = deployAdapter("layerzero");
         recorder = Recorder(deployEverywhere(type(Recorder).creationCode));
     }
+
+    function rules() internal pure virtual returns (uint32) { return Genesis.DEFAULT_RULES; }
 
     function options(uint128 gas, uint128 value) internal pure returns (bytes memory) {
         return abi.encodePacked(hex"0003_01002101", gas, value);
