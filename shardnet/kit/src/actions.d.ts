@@ -156,7 +156,7 @@ export function deliverMessage(
 export type MessageFailure = "skip" | "out-of-gas";
 
 /**
- * Deliver a held call or callback like `deliverMessage`, but make it fail as on a real network.
+ * Deliver a held call or callback like `deliverMessage`, but make it fail.
  * Transfers and refunds cannot fail, so they are refused. So is a lack of gas at an address without code.
  */
 export function failMessage(
@@ -220,7 +220,7 @@ export interface ExploreOptions extends DecodeOptions {
   retries?: boolean;
   /** After a failure, leave the chains as the reported order left them, with messages held. By default, they are restored. */
   keep?: boolean;
-  /** The most forced failures per order: a call or callback is skipped or runs out of gas, or a job runs out of gas. The default is 0. */
+  /** The most forced failures per order, in which a message or job lacks gas, or is skipped before protocol version 5. The default is 0. */
   failuresMax?: number;
   /**
    * Steps that run in sequence at the end of every order, before the invariant, such as a retry or a claim.

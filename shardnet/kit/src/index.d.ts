@@ -52,7 +52,7 @@ export interface Network {
   heldMessages(): Promise<HeldMessage[]>;
   /** Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held. */
   deliverMessage(source: number, destination: number, options?: DecodeOptions): Promise<Message>;
-  /** Deliver a held call or callback like `deliverMessage`, but make it fail as on a real network. */
+  /** Deliver a held call or callback like `deliverMessage`, but make it fail. */
   failMessage(source: number, destination: number, failure: MessageFailure, options?: DecodeOptions): Promise<Message>;
   /** Stop holding, and return once all messages are delivered. */
   releaseMessages(): Promise<void>;

@@ -50,7 +50,7 @@ def _place(session: Session) -> None:
 
 def _develop(session: Session) -> None:
     artifact = str(example("moving/shop"))
-    shop = session.show("deploy", artifact, *SENDER)["address"]
+    shop = session.show("deploy", artifact, *SENDER, "--allow-loss")["address"]
     session.show("deploy, on one shard", str(example("callback/orders")), *SENDER, "--shard", "1")
     contract = ("--to", shop, "--abi", artifact)
     session.show("call", *contract, "sales", "1")
