@@ -49,18 +49,6 @@ class SlowWork(msgspec.Struct, frozen=True, kw_only=True):
     """Space in Outbox that ordinary transactions must leave for the first candidate."""
 
 
-class WaitingCall(msgspec.Struct, frozen=True):
-    """A sample of the calls and callbacks that wait for delivery."""
-
-    source: int
-    place: int
-    """Number of receipts, from all sources, to deliver until those that this sample represents have arrived."""
-    price: Big = b""
-    """The gas price in wei that a call has prepaid."""
-    call_id: bytes = b""
-    """For a callback, the id under which Outbox has recorded its price."""
-
-
 class BuildContext(msgspec.Struct, frozen=True):
     """All inputs of a new block that come from outside its shard. Create it with `BuildContext.of`."""
 
@@ -91,8 +79,6 @@ class BuildContext(msgspec.Struct, frozen=True):
     """The need of a large transaction whose turn it is. Optional deliveries leave this much, if the mandatory ones have."""
     bytes_max: int | None = None
     """The size at which the block is full, or None unless links have proved too slow. One transaction may go beyond it."""
-    waiting: tuple[WaitingCall, ...] = ()
-    """Samples of the whole backlog, which a rising base fee must not price out. Empty unless the rules count actual usage."""
 
     @classmethod
     def of(

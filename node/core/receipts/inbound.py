@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass
 
 from node.core.context import Context
@@ -12,7 +12,6 @@ from node.core.receipts.downloads import Downloads
 from node.core.receipts.outgoing import Outgoing
 from node.core.receipts.portions import portion_of
 from node.core.receipts.release import Release
-from node.core.receipts.samples import SCANNED_RECEIPTS, sample_backlogs
 from node.core.sync.fetch import PendingRequest
 from p2p.messages import BundleByNonce
 from primitives.blocks import ShardReference
@@ -21,7 +20,6 @@ from primitives.forks import GENESIS_VERSION
 from primitives.receipts import Bundle, ChannelTotals, CrossShardReceipt, Summary
 from shard.inbound import is_covered, one_block_of
 from shard.inbound_budget import delivered_bytes_max, deliveries_max
-from shard.results import WaitingCall
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,15 +233,6 @@ class Inbound:
                 excused=excused,
             )
         return one_block_of(height, summary.incoming, reference.inbound, found, parameters, version) if found else {}
-
-    def samples(self, summary: Summary, reference: ShardReference, sources: Collection[int]) -> tuple[WaitingCall, ...]:
-        """Return samples of the calls and callbacks from `sources` that wait after a block with this summary."""
-        backlogs = []
-        for source in sources:
-            first = summary.incoming[source].count
-            end = self._release.released(source, reference.inbound[source].count)
-            backlogs.append(self.channels[source].available(first, min(end, first + SCANNED_RECEIPTS // len(sources))))
-        return sample_backlogs(backlogs)
 
     def for_checking(
         self, summary: Summary, reference: ShardReference, proposed: Sequence[CrossShardReceipt]

@@ -16,7 +16,6 @@ from shard.executor.blocks.rules import supply_after
 from shard.executor.blocks.terms import HeaderTerms, read_terms
 from shard.executor.store.chain import read_parent
 from shard.executor.store.store import BlockStore, ancestor_hashes
-from shard.placement.record import Gas
 from shard.results import BlockResult
 from shard.transactions import Transaction, decode_transaction, stateless_check_of
 
@@ -46,15 +45,6 @@ class BlockRunner:
     def terms(self, parent: ShardHeader, root: bytes, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         """Return the header fields that a child of `parent` must have, if it starts from the state at `root`."""
         return read_terms(self._engine, self.parameters, parent, root, reference, coinbase)
-
-    def recent_gas(self, block_hash: bytes, count: int) -> list[tuple[Gas, int]]:
-        """Return the gas use and the number of deliveries of up to `count` blocks, from `block_hash` backwards."""
-        recent: list[tuple[Gas, int]] = []
-        while len(recent) < count and (block := self._store.block(block_hash)) is not None and block.result.number:
-            load = self._store.load(block_hash)
-            recent.append((Gas(users=block.result.gas_used), 0) if load is None else (load.gas, block.received))
-            block_hash = block.result.parent
-        return recent
 
     def callback_price(self, root: bytes, call_id: bytes) -> int:
         """Return the gas price in wei that a call's callback has prepaid, or 0 if none is pending in the state at `root`."""

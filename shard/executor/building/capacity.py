@@ -26,9 +26,12 @@ class Capacity:
         work_ms_max: int | None,
         worked_ms: float,
         target_bytes: int | None = None,
+        unused_gas: int = 0,
     ) -> None:
         self._execution = execution
         self.gas_end = gas_end
+        """The block's gas limit."""
+        self._usable_gas = gas_end - unused_gas
         """Total gas at which the block is full."""
         self.bytes_left = block_bytes
         self._target_bytes_left = math.inf if target_bytes is None else target_bytes
@@ -48,11 +51,11 @@ class Capacity:
             return True
         if self._work_ms_max is not None and self.worked_ms >= self._work_ms_max:
             return True
-        return self._execution.gas_used + TRANSACTION_GAS > self.gas_end - self._reserved_gas
+        return self._execution.gas_used + TRANSACTION_GAS > self._usable_gas - self._reserved_gas
 
     def fits(self, raw: bytes, gas: int) -> bool:
         """Return whether the unreserved space holds the signed transaction `raw`, if it uses all of `gas`."""
-        has_gas = self._execution.gas_used_at_most(gas) <= self.gas_end - self._reserved_gas
+        has_gas = self._execution.gas_used_at_most(gas) <= self._usable_gas - self._reserved_gas
         return has_gas and len(raw) + SSZ_OFFSET_BYTES <= min(self.bytes_left - self._reserved_bytes, self._spare_bytes)
 
     def take(self, raw: bytes) -> None:

@@ -54,6 +54,7 @@ class OpenBlock:
         worked_ms: float = 0.0,
         outbox: OutboxRoom | None = None,
         target_bytes: int | None = None,
+        unused_gas: int = 0,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -71,12 +72,13 @@ class OpenBlock:
             worked_ms: CPU time that optional cross-shard receipts have taken.
             outbox: the block's room for messages, or None to defer no transaction.
             target_bytes: size of the user transactions at which the block is full, or None. One of them may go beyond it.
+            unused_gas: the part of `gas_end` that transactions must leave unused.
         """
         self.execution = execution
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._code_gas = code_gas or CodeGas()
-        self._capacity = Capacity(execution, gas_end, block_bytes, work_ms_max, worked_ms, target_bytes)
+        self._capacity = Capacity(execution, gas_end, block_bytes, work_ms_max, worked_ms, target_bytes, unused_gas)
         self._left_out = LeftOut()
         self._body = Body(execution, self._capacity, self._code_gas, self._left_out, decode, crashes or CrashRecord(), outbox)
         self._outbox = outbox

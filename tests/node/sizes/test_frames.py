@@ -12,7 +12,6 @@ from node.backend.shard_reads import ACCOUNTS_PER_READ_MAX
 from node.core.building.pending_block import CANDIDATES_WAITING_MAX
 from node.core.building.senders import SENDERS_WAITING_MAX
 from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX
-from node.core.receipts.samples import SCANNED_RECEIPTS
 from node.driver.trie_download import REQUESTS_MAX
 from node.executors import wire
 from node.executors.requests import REQUESTS, reads, work
@@ -77,10 +76,9 @@ HEAD = sized(results.HeadInfo, result=RESULT, genesis_header=HEADER_BYTES_MAX)
 RECEIPTS = BLOCK_BYTES_MAX + 2 * CHANNELS_MAX * ssz(CrossShardReceipt)
 SLOW = signed(2 * SLOW_CANDIDATES_MAX, 2 * SLOW_CANDIDATES_MAX * TRANSACTION_BYTES_MAX)
 SLOW_WORK = sized(results.SlowWork, candidates=SLOW, repeats=SLOW, repeat_senders=REPEAT_SENDERS_MAX * WORD)
-WAITING = 3 * CHANNELS_MAX * SCANNED_RECEIPTS.bit_length() * sized(results.WaitingCall)  # three samples per part of a channel
 DRAWN = 2 * (TAKEN_BYTES_MAX + TRANSACTION_BYTES_MAX)  # the last step may draw twice
 STEP = {
-    "context": sized(results.BuildContext, reference=ssz(ShardReference), available=RECEIPTS, slow_work=SLOW_WORK, waiting=WAITING),
+    "context": sized(results.BuildContext, reference=ssz(ShardReference), available=RECEIPTS, slow_work=SLOW_WORK),
     "candidates": signed(CANDIDATES_WAITING_MAX, DRAWN),
     "checked": CANDIDATES_WAITING_MAX * sized(CheckedTransaction, access_list=0) + 3 * DRAWN,  # the signed bytes, data and access list
 }

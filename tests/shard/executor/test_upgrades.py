@@ -43,7 +43,7 @@ RULES_PATHS = [path for count in range(2, NEWEST) for path in combinations(range
 
 class Chain:
     def __init__(self, rules_version=2, *accounts):
-        genesis = make_genesis(rules_version=rules_version)
+        genesis = make_genesis(rules_version=rules_version, **limit_parameters(rules_version))
         counter = GenesisAccount(address=COUNTER, nonce=1, code=COUNTER_CODE)
         self.genesis = genesis.model_copy(update={"accounts": (*genesis.accounts, counter, *accounts)})
         self.executor = make_executor(self.genesis, shard=SHARD)
