@@ -94,9 +94,9 @@ def _schedules(rules_version: int, soon: int) -> list[dict[Fork, int]]:
 
 
 def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
-    """Return a random plan that starts from rules 2 or 3 if `has_staking` is true, and otherwise from rules 1."""
+    """Return a random plan that starts from rules 2, 3 or 4 if `has_staking` is true, and otherwise from rules 1."""
     soon = rng.randint(*SCHEDULED_SECONDS)
-    starts = [(version, schedule) for version in (2, 2, 2, 2, 3) for schedule in _schedules(version, soon)]
+    starts = [(version, schedule) for version in (2, 2, 2, 2, 3, 4) for schedule in _schedules(version, soon)]
     rules_version, schedule = rng.choice(starts) if has_staking else (1, {})
     genesis = UpgradePlan(rules_version, schedule, ()).apply_to(Parameters())
     versions = [GENESIS_VERSION]

@@ -9,13 +9,14 @@ from random import Random
 import coincurve
 
 from primitives.economy import COIN, STAKING
-from primitives.forks import Fork
+from primitives.forks import GENESIS_VERSION, Fork
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256, sha256
 from primitives.parameters import Parameters
+from primitives.receipts import alias_of
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.transactions.encoding import encode_signed
-from shardnet.simulator.contracts import CONTRACT_CODE, FORWARDER, REFUSER
+from shardnet.simulator.contracts import CONTRACT_CODE, DEBTOR, DEBTOR_CODE, FORWARDER, MISSING, REFUSER
 
 _FUNDS = 10**20
 _GAS = 200_000
@@ -51,10 +52,13 @@ def make_users(seed: int, count: int) -> list[User]:
     return users
 
 
-def genesis_accounts(users: list[User]) -> tuple[GenesisAccount, ...]:
-    """Return the genesis accounts for every shard: the funded users and the two test contracts."""
+def genesis_accounts(users: list[User], parameters: Parameters) -> tuple[GenesisAccount, ...]:
+    """Return the genesis accounts for every shard: the funded users and the contracts that they call."""
+    codes = dict(CONTRACT_CODE)
+    if parameters.block_rules(GENESIS_VERSION).returns_alias_coins:
+        codes[DEBTOR] = DEBTOR_CODE
     accounts = tuple(GenesisAccount(address=user.address, balance=_FUNDS) for user in users)
-    return accounts + tuple(GenesisAccount(address=address, nonce=1, code=code) for address, code in CONTRACT_CODE.items())
+    return accounts + tuple(GenesisAccount(address=address, nonce=1, code=code) for address, code in codes.items())
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +99,15 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int, gas_f
         return shard, raw, Arrival(to_shard, to, value, value)
     fee = _FEE_MULTIPLE * _CALL_GAS * parameters.base_fee_initial
     # Derived from bytes that are drawn anyway, so that existing seeds keep replaying the same run.
+    if parameters.block_rules(GENESIS_VERSION).returns_alias_coins and to[2] % 2:
+        # The protocol alone brings the coins to `to`, or back to the user.
+        receiver, payee, arrival = (
+            (MISSING, to, Arrival(shard, to, value, value + fee)),
+            (FORWARDER, alias_of(shard, user.address), Arrival(to_shard, to, value, value + fee)),
+            (FORWARDER, DEBTOR, Arrival(shard, user.address, _FUNDS - fee - gas * _MAX_FEE, _FUNDS - fee)),
+        )[to[3] % 3]
+        call = OUTBOX_CONTRACT.encode_call("send", to_shard, receiver, value, _CALL_GAS, to, payee.rjust(32, b"\0"))
+        return shard, sign(user, parameters, shard, OUTBOX, value + fee, call, gas=gas), arrival
     if to[0] % 2:
         return (
             shard,

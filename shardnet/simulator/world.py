@@ -179,7 +179,7 @@ class World:
             timestamp=GENESIS_TIME,
             seed=sha256(b"seed" + self.seed.to_bytes(8, "big")),
             validators=tuple(self._validator(index, secret[:20]) for index, secret in enumerate(key_seeds)),
-            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers, *self.wallets]),
+            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers, *self.wallets], parameters),
         )
 
     def _make_nodes(self, validators: int, known: range, observers: Sequence[Collection[int]]) -> list[SimulatedNode]:

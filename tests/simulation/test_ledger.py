@@ -8,15 +8,18 @@ import pytest
 from primitives.blocks import RETURN_CHANNEL_CLOSED, ChannelTerms, ShardReference
 from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Committees, Parameters
-from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt, ReceiptKind, empty_summary
+from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt, ReceiptKind, alias_of, empty_summary
+from shard import system
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.results import BuildContext
+from shardnet.simulator.contracts import CONTRACT_CODE, DEBTOR, DEBTOR_CODE, FORWARDER, MISSING, REFUSER
 from shardnet.simulator.executors.ledger import CALL_GAS, OUTBOX_GAS, Ledger, genesis_state
 from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.world import World, newest_parameters
 from tests.shard.engine.support import GWEI, RICH, Shard
 
 TO, REFUND_TO, SENDER = b"\x01" * 20, b"\x02" * 20, b"\x03" * 20
+ALIAS = alias_of(1, SENDER)
 
 
 def ledger(*terms: ChannelTerms) -> Ledger:
@@ -37,6 +40,35 @@ def test_mock_ledger_matches_the_real_engine_for_non_call_receipts(source: int, 
     state = standing_in.finish()
     assert state.summary == result.summary
     assert state.accounts.get(TO, (0, 0))[1] == shard.balance(TO)
+
+
+@pytest.mark.parametrize("rules", [4, 5])
+@pytest.mark.parametrize("price", [GWEI, GWEI // 9], ids=["paid", "underpaid"])
+@pytest.mark.parametrize("kind", [ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE])
+@pytest.mark.parametrize(
+    ("to", "payee"),
+    [(FORWARDER, TO), (FORWARDER, ALIAS), (FORWARDER, DEBTOR), (DEBTOR, b""), (REFUSER, b""), (MISSING, TO), (MISSING, b"")],
+    ids=["forwarded", "change", "paid by another", "change without data", "reverted", "missing code", "no data"],
+)
+def test_mock_ledger_moves_the_coins_of_a_call_as_the_real_engine_does(rules, price, kind, to, payee) -> None:
+    data = payee and payee.rjust(32, b"\0")
+    credit = CrossShardReceipt(1, 0, 0, ReceiptKind.CREDIT, TO, ALIAS, 700, 0, 0, REFUND_TO, b"")
+    call = CrossShardReceipt(1, 0, 1, kind, SENDER, to, 9, 100_000, 100_000 * price, REFUND_TO, data)
+    shard: Any = Shard(CONTRACT_CODE | {DEBTOR: DEBTOR_CODE}, rules_version=rules)
+    block = shard.begin()
+    block.deliver(credit)
+    sent = [receipt for log in block.deliver(call).logs if (receipt := system.receipt_of_log(log, 0))]
+    shard.finish(block)
+    standing_in = replace(ledger(), parameters=shard.parameters)
+    standing_in.deliver(credit)
+    standing_in.deliver(call)
+
+    def coins(receipts, balance):
+        """Return where the wei are, without the fees: those are multiples of the price, and the model's gas differs."""
+        credits = [(each.sender, each.to, each.amount % price) for each in receipts]
+        return credits, [balance(account) % price for account in (TO, REFUND_TO, ALIAS, MISSING)]
+
+    assert coins(standing_in.sent, lambda account: standing_in.account(account)[1]) == coins(sent, shard.balance)
 
 
 def test_mock_ledger_reverts_a_call_when_the_channel_for_its_result_is_closed() -> None:

@@ -191,7 +191,7 @@ def test_leader_cannot_change_the_version_of_a_chain(chain, version, effects):
 def test_drawn_networks_start_from_all_rules_and_reach_every_version():
     networks = [drawn.draw(seed, 4) for seed in range(500)]
     plans = [network.upgrades for network in networks if network.upgrades]
-    assert {plan.rules_version for plan in plans} == {1, 2, 3}
+    assert {plan.rules_version for plan in plans} == {1, 2, 3, 4}
     reached = {version for plan in plans for version in plan.versions}
     assert reached == set(UPGRADES)
     assert {len(plan.versions) for plan in plans} == {1, 2}

@@ -17,6 +17,8 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 SOURCE = 0
 DESTINATION = 1
 RECIPIENT = b"\xf5" * 20
+RECIPIENT_CODE = b"\0"
+"""Code that accepts every call. From rules 5, a call with coins and data fails if its receiver has none."""
 _REFUNDED = b"\xf6" * 20
 REPEATER = b"\xf4" * 20
 """Address of a contract whose call data is a count, wei and a call of Outbox. It repeats that call, and passes on a revert."""

@@ -12,7 +12,7 @@ from shard.engines import DEFAULT_ENGINE
 from shard.executor.building.body import Candidates, Checked
 from shard.results import BuildContext, BuiltBlock, FillProgress, FinalizedBlock
 from shardnet.simulator.congestion.checks import BlockChecks, RoundTrips
-from shardnet.simulator.congestion.loads import DESTINATION, REPEATER, REPEATER_CODE, SPENDER, SPENDER_CODE
+from shardnet.simulator.congestion.loads import DESTINATION, RECIPIENT, RECIPIENT_CODE, REPEATER, REPEATER_CODE, SPENDER, SPENDER_CODE
 from shardnet.simulator.congestion.plan import CongestionPlan
 from shardnet.simulator.congestion.senders import SENDERS
 from shardnet.simulator.executors import Disk
@@ -29,7 +29,9 @@ class CongestedWorld(World):
 
     def __init__(self, seed: int, plan: CongestionPlan, faults: str) -> None:
         drawn = plan.network
-        self._contracts = {REPEATER: REPEATER_CODE} | ({SPENDER: SPENDER_CODE} if plan.has_spending_calls else {})
+        self._contracts = {RECIPIENT: RECIPIENT_CODE, REPEATER: REPEATER_CODE}
+        if plan.has_spending_calls:
+            self._contracts[SPENDER] = SPENDER_CODE
         super().__init__(
             seed,
             plan.nodes,

@@ -151,7 +151,7 @@ def test_summary_and_json_name_the_value_of_each_option(simulate, options):
         assert row[column_of(flag)] == str(run[column_of(flag)]).lower() == (value or "true")
     assert [key for key in run if key != "violations"] == list(row)
     assert row["shardnet_version"] == version("shardnet")
-    assert row["rules"] in ("3", "4")
+    assert row["rules"] in ("3", "4", "5")
 
 
 HEADERS_OF_0_7_0 = {
