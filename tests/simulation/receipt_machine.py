@@ -11,10 +11,12 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
 
+from primitives.receipts import alias_of
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from tests.shard.executor.support import GWEI
+from tests.shard.executor.support import GWEI, address
+from tests.simulation.receipt_deliveries import PAYERS
 from tests.simulation.receipt_moves import TRAVELLERS, TWIN, RoamingWorld
-from tests.simulation.receipt_world import CALLERS, DESTINATIONS, NETWORKS, PLAIN, SHARDS, USERS
+from tests.simulation.receipt_world import CALLERS, DESTINATIONS, NETWORKS, PLAIN, RECORDER, SHARDS, SURGE_FACTOR, USERS
 
 STEPS_PER_PROGRAM = 50
 SHARD = st.integers(0, SHARDS - 1)
@@ -99,6 +101,37 @@ class ReceiptMachine(RuleBasedStateMachine):
         arguments = (there, to, gas, callback_gas, refund_to, data)
         sends = [self.world.transaction(shard, user, i, "sendWithCallback", *arguments, to=sender, value=value) for i in range(count)]
         self.world.extend_shard(shard, sends, crash=crash)
+
+    @rule(
+        shard=SHARD,
+        away=AWAY,
+        user=USER,
+        earlier=WEI,
+        callees=st.lists(st.sampled_from([PLAIN, *PAYERS]), min_size=1, max_size=3),
+        has_callback=st.booleans(),
+    )
+    def pay_alias(self, shard, away, user, earlier, callees, has_callback):
+        """Put coins on a user's alias. Then let the user call contracts that pay it too, or an address without code."""
+        self.step()
+        there = (shard + away) % SHARDS
+        sends = [self.world.transaction(shard, user, 0, "transfer", there, alias_of(shard, address(user)), value=earlier)]
+        for to in callees:
+            call = ("callWithCallback", there, to, 1001, 200_000, 40_000) if has_callback else ("send", there, to, 1001, 200_000)
+            sends.append(self.world.transaction(shard, user, len(sends), *call, WHERE_NOTHING_IS, b"\1", value=10**15))
+        self.world.extend_shard(shard, sends)
+
+    @rule(shard=SHARD, away=AWAY, user=USER)
+    def surge(self, shard, away, user):
+        """Raise a shard's base fee while a call to it and a callback of its own are under way, unless users could not pay it then."""
+        self.step()
+        if SURGE_FACTOR * self.world.base_fee(shard) > GWEI:
+            return
+        there = (shard + away) % SHARDS
+        self.world.crosslink_shard(shard)
+        for source, destination in ((shard, there), (there, shard)):
+            call = ("sendWithCallback", destination, PLAIN, 30_000, 150_000, WHERE_NOTHING_IS, b"")
+            self.world.extend_shard(source, [self.world.transaction(source, user, 0, *call, to=RECORDER, value=10**15)])
+        self.world.raise_base_fee(shard)
 
     @rule(shard=SHARD, away=AWAY, user=USER)
     def congest(self, shard, away, user):

@@ -13,7 +13,7 @@ import msgspec
 
 from consensus.beacon import crosslinks
 from primitives.receipts import ReceiptKind
-from shard import callbacks
+from shard import callbacks, system
 from shard.engine.reference import delivery, moving, results
 from shard.engine.state.accounts import Accounts
 from shard.executor.building import builder
@@ -164,6 +164,11 @@ BROKEN = {
         "a contract leaves as it is", replaced(Accounts, "storage_root", lambda self, address: self.get(address).storage_root)
     ),
     "group kept": Broken("a group that cannot arrive comes back", replaced(delivery, "_deliver_to_mover", keep_group)),
+    "change not counted": Broken("a callee's change joins the refund", replaced(Accounts, "note_payment", lambda *_: None)),
+    "alias's coins for the refund address": Broken(
+        "an alias's coins go to its owner", replaced(system, "alias_receipt", system.refund_receipt)
+    ),
+    "missing code not noticed": Broken("coins for a missing contract return", replaced(delivery.messages, "lacks_code", lambda *_: False)),
     "supply not booked": Broken(
         "the beacon chain knows what every shard holds", replaced(crosslinks, "_book", lambda state, shard, new: state)
     ),

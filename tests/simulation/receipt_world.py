@@ -14,29 +14,30 @@ from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
-from primitives.receipts import BUNDLE_RECEIPTS_MAX, EMPTY_CHANNEL, ChannelTotals, ReceiptKind, Summary
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, EMPTY_CHANNEL, ChannelTotals, ReceiptKind, Summary, alias_of
 from primitives.rules import DRAFT, NEWEST
 from primitives.upgrades import version_of
 from shard import callbacks
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.results import BuildContext
+from shard.views import small
 from shardnet.simulator.executors.reference import ReferenceDisk
 from tests.consensus.beacon.network import GENESIS_TIME, STAKE, HashScheme, Network, key_of
 from tests.shard.engine.callers import BURNING, ENDLESS, LEAVING, RECORDING, REVERTING, caller
-from tests.shard.executor.support import RICH, ROOM_MS, address, transfer
+from tests.shard.executor.support import GWEI, RICH, ROOM_MS, address, transfer
+from tests.simulation.receipt_deliveries import PAYERS, PAYING, PLAIN, DeliveryChecks
 
 SHARDS, USERS = 3, 4
 BACKLOG_MAX = 5
 SETTLE_ROUNDS = 60
 RECORDER, REVERTER, SPINNER, BURNER, LEAVER = CALLERS = [bytes([0xB0 + i]) * 20 for i in range(5)]
-ANSWERING, REFUSING, PAYING, SILENT, LENGTHY = (bytes([0xA0 + i]) * 20 for i in range(5))
-PLAIN = b"\x77" * 20
+ANSWERING, REFUSING, SILENT, LENGTHY = (bytes([0xA0 + i]) * 20 for i in range(4))
 DESTINATIONS = [PLAIN, ANSWERING, REFUSING, PAYING, SILENT, LENGTHY, *CALLERS]
 CODES = {
     **dict(zip(CALLERS, map(caller, (RECORDING, REVERTING, ENDLESS, BURNING, LEAVING)), strict=True)),
     ANSWERING: bytes.fromhex("335f525f3560205260405ff3"),
     REFUSING: bytes.fromhex("602a5f5260205ffd"),
-    PAYING: bytes.fromhex("5f5f5f5f3460029004335af100"),  # half of the value back to the caller
+    **{at: payer.code for at, payer in PAYERS.items()},
     SILENT: b"\xfe",
     LENGTHY: bytes.fromhex("6110005ff3"),
 }
@@ -50,15 +51,22 @@ PARAMETERS = Parameters(
     receipt_gas_max=600_000,
 )
 COINBASE = b"\xc0" * 20
+_BUSY = {"inbound_gas_share_percent": 4, "base_fee_initial": GWEI // 100}
+"""The small inbound share makes the gas that calls use decide what a block delivers. The low base fee leaves room for a surge."""
 NETWORKS = {
     "default": ({}, GENESIS_VERSION),
+    "rules 5": ({"rules_version": 5, **_BUSY}, GENESIS_VERSION),
+    "upgrade to rules 5": ({"rules_version": 4, **_BUSY}, version_of(5, "osaka")),
+    "rules 4": ({"rules_version": 4, **_BUSY}, GENESIS_VERSION),
+    "upgrade to rules 4": ({"rules_version": 3, **_BUSY}, version_of(4, "osaka")),
     "rules 3": ({"rules_version": 3}, GENESIS_VERSION),
-    # The small inbound share makes the gas that calls use decide what a block delivers.
-    "rules 4": ({"rules_version": 4, "inbound_gas_share_percent": 4}, GENESIS_VERSION),
-    "upgrade to rules 4": ({"rules_version": 3, "inbound_gas_share_percent": 4}, version_of(4, "osaka")),
 }
 """The changed parameters of each kind of network, and the version of its beacon blocks from `UPGRADE_HEIGHT` on."""
 UPGRADE_HEIGHT = 6
+SURGE_FACTOR = 32
+"""Calls and callbacks prepay twice the base fee. Older rules would skip them after this rise, even if the fee then falls by half."""
+SURGE_BLOCKS_MAX = 35
+SURGE_GAS = 15_000_000
 
 
 class ReceiptWorld(Network):
@@ -117,6 +125,7 @@ class ReceiptWorld(Network):
         available = {source: self._available(source, shard, taken, reference) for source in range(SHARDS) if source != shard}
         number = executor.latest.result.number + 1
         context = BuildContext.of(reference, COINBASE, 0, number, 0, GENESIS_TIME, available, self._version_at(index))
+        parent_root = ShardHeader.decode(executor.latest.result.header).state_root
         built = executor.build(executor.latest.result.hash, context, transactions, ROOM_MS)
         assert not built.rejected, built.rejected
         if crash is not None:
@@ -126,8 +135,23 @@ class ReceiptWorld(Network):
         (made,) = executor.finalize(built.result.hash)
         self.referenced[shard].append(index)
         self.seen[f"blocks of rules {self.parameters.rules_version_of(context.version)}"] += 1
-        self._note(shard, ShardBlock.decode(built.block), made)
+        block = ShardBlock.decode(built.block)
+        self._note(shard, block, made)
+        self._check_deliveries(shard, block, parent_root)
         self.check(shard)
+
+    def base_fee(self, shard):
+        return small(self.executors[shard].latest.result.next_base_fee)
+
+    def raise_base_fee(self, shard):
+        """Fill a shard's blocks until its base fee has risen by `SURGE_FACTOR`, unless its leader holds the fee for a waiting call."""
+        wanted = SURGE_FACTOR * self.base_fee(shard)
+        for _ in range(SURGE_BLOCKS_MAX):
+            if self.base_fee(shard) >= wanted:
+                return
+            first = self.executors[shard].account(address(0))[0]
+            nonces = range(first, first + self.parameters.gas_limit // SURGE_GAS)
+            self.extend_shard(shard, [transfer(self.genesis, 0, nonce, SILENT, 0, SURGE_GAS, shard=shard) for nonce in nonces])
 
     def _version_at(self, height):
         return self._upgrade if height >= UPGRADE_HEIGHT else GENESIS_VERSION
@@ -228,6 +252,18 @@ class ReceiptWorld(Network):
         awaited = [self._awaited(shard, receipt.identity(self.form)) for receipt in self._awaiting(shard)]
         assert all(awaited), "who waits for a callback is written down"
         assert executor.account(OUTBOX)[1] == sum(one.escrow for one in awaited), "Outbox holds what pays the callbacks to come"
+
+    def _check_deliveries(self, shard, block, parent_root):
+        executor = self.executors[shard]
+        header = ShardHeader.decode(block.header)
+        rules_version = self.parameters.rules_version_of(header.version)
+        checks = DeliveryChecks(
+            shard, rules_version, header.base_fee_per_gas, lambda at: executor.engine.account(parent_root, at).balance, self.seen
+        )
+        for receipt, record in zip(block.inbound, executor.store.transactions(header.hash()), strict=False):
+            checks.check(receipt, record)
+        for alias in {alias_of(receipt.source, receipt.sender) for receipt in block.inbound}:
+            assert executor.account(alias)[1] == checks.balance(alias), "a successful call empties its alias, and no other does"
 
     def _note(self, shard, block, made):
         for receipt in block.inbound:

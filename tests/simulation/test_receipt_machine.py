@@ -33,6 +33,14 @@ def test_random_programs_lose_nothing_under_rules_4(network: str) -> None:
 
 
 @pytest.mark.release
+@pytest.mark.parametrize("network", ["rules 5", "upgrade to rules 5"])
+def test_random_programs_reach_each_rule_of_version_5(network: str) -> None:
+    counts = run_steps(800, 1, networks=[network])
+    aliases = ("aliases with earlier coins", "aliases paid by others", "aliases paid change")
+    assert all(counts[kind] for kind in (*aliases, "refunds for missing code", "underpaid calls run", "underpaid callbacks run")), counts
+
+
+@pytest.mark.release
 @pytest.mark.parametrize("name", BROKEN)
 def test_receipt_state_machine_detects_each_injected_fault(name: str) -> None:
     assert caught(name) is not None

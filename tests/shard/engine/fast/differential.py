@@ -18,9 +18,10 @@ from eth.vm.forks.prague.constants import DELEGATION_DESIGNATION_PREFIX
 from primitives.callbacks import Outcome
 from primitives.errors import InvalidTransaction
 from primitives.forks import FORKS, GENESIS_VERSION, OSAKA, genesis_times
-from primitives.receipts import CrossShardReceipt, ReceiptKind
+from primitives.receipts import CrossShardReceipt, ReceiptKind, alias_of
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.views import CallRequest, big
+from tests.shard.engine.fast.differential_deliveries import compare_deliveries
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.mutated import Mutator
 from tests.shard.engine.fast.queries import compare_queries
@@ -35,7 +36,8 @@ from tests.shard.engine.support import GWEI, Shard, address
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
 DELEGATED = b"\xd1" * 20
 PRECOMPILES = (*(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9)), *LATER_PRECOMPILES)
-PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
+ALIAS = alias_of(1, address(3))
+PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, ALIAS, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
 GASES = (0, 25_000, 50_000, 300_000, 500_000, 1_000_000, 1_000_000)
 _AFTER_OSAKA = FORKS[OSAKA.number + 1 :]
 RULES = (
@@ -44,8 +46,9 @@ RULES = (
     *((fork, {"rules_version": 3, **genesis_times(fork)}) for fork in _AFTER_OSAKA),
     (OSAKA, {"rules_version": 3, "osaka_time": 1002}),
     *((fork, {"rules_version": 3, **genesis_times(fork), fork.time_field: 1001}) for fork in _AFTER_OSAKA),
-    *((fork, {"rules_version": 4, **genesis_times(fork)}) for fork in FORKS[OSAKA.number :]),
+    *((fork, {"rules_version": version, **genesis_times(fork)}) for fork in FORKS[OSAKA.number :] for version in (4, 5, 5)),
     *((fork, {"rules_version": version, "upgrade": 40 + fork.number}) for fork in FORKS[OSAKA.number :] for version in (2, 3)),
+    *((fork, {"rules_version": version, "upgrade": 50 + fork.number}) for fork in FORKS[OSAKA.number :] for version in (2, 4)),
 )
 """The networks to choose from, each with the fork that its contracts are written for. Several change their fork in an early block."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
@@ -122,7 +125,7 @@ class Pair:
             chance.choice(PLACES),
             chance.choice((0, 5)),
             gas,
-            2 * gas * GWEI,
+            gas * chance.choice((2 * GWEI, 2 * GWEI, 2 * GWEI, GWEI // 100)),
             address(3),
             data,
         )
@@ -201,6 +204,7 @@ KINDS = {
     "changes of accounts": (compare_accounts, 1),
     "random bytes": (compare_bytes, 2),
     "queries": (compare_queries, 2),
+    "deliveries": (compare_deliveries, 2),
     "chains": (compare_chain, 16),
     "traces": (compare_traces, 64),
     "structured programs": (compare_structured, 32),
@@ -219,7 +223,7 @@ def main() -> None:
     arguments = parser.parse_args()
     end = time.monotonic() + arguments.seconds
     # Real contracts and long loops would take minutes uncompiled.
-    kinds = dict(itertools.islice(KINDS.items(), 3 if arguments.uncompiled else None))
+    kinds = dict(itertools.islice(KINDS.items(), 4 if arguments.uncompiled else None))
     seen: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
     if not HAS_UNISWAP:
         print("Uniswap v3 is left out, because it is not installed: run make clients")

@@ -6,6 +6,7 @@ import pytest
 
 from tests.e2e.clients import require_installed
 from tests.shard.engine.fast.differential import run
+from tests.shard.engine.fast.differential_deliveries import compare_deliveries
 from tests.shard.engine.fast.real_contracts import UNISWAP_ARTIFACTS, compare_kit, compare_uniswap
 from tests.shard.engine.fast.structured_programs import compare_structured
 from tests.shard.engine.fast.worlds import compare_accounts, compare_bytes
@@ -32,3 +33,9 @@ def test_engines_agree_on_compiled_and_compiler_like_contracts(compare, seeds, c
 def test_engines_agree_on_changes_of_accounts_and_on_random_bytes(compare):
     seen = sum(map(compare, range(25)), Counter())
     assert seen.keys() >= {"native traces", "successful calls", "successful transactions", "out of gas", "write protection"}
+
+
+def test_engines_agree_on_deliveries_that_reach_each_rule_of_version_5():
+    seen = sum(map(compare_deliveries, range(25)), Counter())
+    assert seen.keys() >= {"payments to an alias's owner", "refunds with change", "refunds for missing code"}
+    assert seen.keys() >= {"underpaid calls", "underpaid callbacks", "skipped", "native"}
