@@ -1,26 +1,27 @@
-"""Rules 4 skip no more calls than rules 3, and drain a backlog more slowly only if that saves calls."""
+"""A backlog beside local traffic loses no call: rules 5 never skip one, and under rules 4 the leaders hold the base fee."""
 
 import pytest
 
 from tests.simulation.backlogs.loads import draw_load
 from tests.simulation.backlogs.world import drain
 
-BURST_BEHIND_A_BACKLOG = 50
-"""In this load, a leader that slows down only when the base fee is near the calls' limit skips over twice as many as rules 3."""
-FURTHER_SEEDS = (*range(24), 37, 60)
+FULL_SHARD = 24
+"""In this load, local users would fill every block by themselves."""
+FURTHER_SEEDS = (*range(24), 37, 50, 60)
+SKIPPING_RISE = 20
+"""The rise of the base fee beyond which rules 4 skip that load's cheaper calls."""
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", [BURST_BEHIND_A_BACKLOG, *(pytest.param(seed, marks=pytest.mark.release) for seed in FURTHER_SEEDS)])
-def test_rules_4_do_no_worse_than_rules_3(seed):
-    load = draw_load(seed)
-    old = drain(load, rules=3)
-    new = drain(load, rules=4)
-    assert new.skipped <= old.skipped
-    assert new.seconds <= old.seconds or new.skipped < old.skipped
+def test_full_shard_runs_every_call_whether_the_leaders_hold_the_base_fee_or_not():
+    old = drain(draw_load(FULL_SHARD), rules=4)
+    new = drain(draw_load(FULL_SHARD), rules=5)
+    assert (old.skipped, new.skipped) == (0, 0)
+    assert old.peak_fee < SKIPPING_RISE < new.peak_fee
 
 
 @pytest.mark.release
-def test_short_backlog_on_a_full_shard_outruns_the_base_fee():
-    load = draw_load(9)
-    assert drain(load, rules=4).skipped == 0 < drain(load, rules=3).skipped
+@pytest.mark.parametrize("seed", FURTHER_SEEDS)
+@pytest.mark.parametrize("rules", [4, 5])
+def test_no_call_is_skipped(seed, rules):
+    assert drain(draw_load(seed), rules).skipped == 0

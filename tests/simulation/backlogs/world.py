@@ -30,7 +30,7 @@ SENDING_GAS = 100_000 + 80_000 * BATCH
 AMPLE_WEI = 10**16
 """The coins of a call with a callback. They pay for the callback, and for the call at any base fee that a load causes."""
 START_MS = 8000
-DRAIN_MS_MAX = 1_000_000
+DRAIN_MS_MAX = 3_000_000
 
 
 class Drained(NamedTuple):
@@ -38,6 +38,10 @@ class Drained(NamedTuple):
     """The number of calls and callbacks that did not run, because the base fee was too high for them."""
     seconds: int
     """Simulated time from sending the messages until the last delivery is final."""
+    peak_fee: float
+    """The highest base fee in that time, as a multiple of the base fee at which the messages were sent."""
+    local_transactions: int
+    """The number of the local users' transactions that were mined in that time."""
 
 
 def worker_address(used_percent):
@@ -59,6 +63,8 @@ class BacklogWorld(World):
     def __init__(self, load, rules):
         self._load = load
         self._nonces = Counter()
+        self._start = None
+        """The destination's latest block when the messages were sent."""
         self._draws = Random(load.seed)
         """The network's own generator is used differently under each version of the rules, so the load has another one."""
         parameters = RulesChoice(rules).apply_to(newest_parameters(2, 10_000, Committees.EVERYONE))
@@ -87,14 +93,21 @@ class BacklogWorld(World):
         heights = range(1, self._destination.latest.result.number + 1)
         errors = [each.note.error for height in heights for each in store.transactions(store.canonical(height)) if each.note]
         assert set(errors) <= {FEE_TOO_LOW}
-        return Drained(len(errors), round((self.now_ms - START_MS) / 1000))
+        peak = max(small(store.block(store.canonical(height)).result.base_fee) for height in heights[self._start.number :])
+        mined = sum(self._mined_count(user) for user in (STEADY_USER, BURSTING_USER))
+        return Drained(len(errors), round((self.now_ms - START_MS) / 1000), peak / small(self._start.base_fee), mined)
+
+    def _mined_count(self, user):
+        nonce, _ = self._destination.account(self.wallets[user].address)
+        return nonce
 
     def _has_delivered_backlog(self):
         return self.now_ms > START_MS and _delivered_count(self._destination.latest.result.summary) == self._load.messages
 
     def _send_backlog(self):
         load = self._load
-        base_fee = small(self._destination.latest.result.base_fee)
+        self._start = self._destination.latest.result
+        base_fee = small(self._start.base_fee)
         for _ in range(load.messages // BATCH):
             worker = worker_address(self._draws.choice(load.used_percents))
             match self._draws.choice(load.kinds):
@@ -114,8 +127,7 @@ class BacklogWorld(World):
 
     def _send_steady_traffic(self):
         gas = self._draws.uniform(0.5, 1.5) * GAS_LIMIT * self._load.local_percent / 100
-        mined, _ = self._destination.account(self.wallets[STEADY_USER].address)
-        pending = self._nonces[STEADY_USER, DESTINATION] - mined
+        pending = self._nonces[STEADY_USER, DESTINATION] - self._mined_count(STEADY_USER)
         for _ in range(min(round(gas / STEADY_GAS), STEADY_PENDING_MAX - pending)):
             self._submit(STEADY_USER, DESTINATION, BURNER, STEADY_GAS)
         self.at(self.now_ms + 1000, self._send_steady_traffic)
