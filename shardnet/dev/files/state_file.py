@@ -35,7 +35,7 @@ from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
 
 SIGNATURE = b"shardnet dev state 4\n"
 _READABLE_SIGNATURES = (b"shardnet dev state 1\n", b"shardnet dev state 2\n", b"shardnet dev state 3\n", SIGNATURE)
-"""All of them precede a `SavedState`, whose later fields have defaults."""
+"""First lines of the state files of all releases. One decoder reads them all, because the newer fields of `SavedState` have defaults."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
