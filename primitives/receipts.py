@@ -14,6 +14,8 @@ from primitives.hashing import keccak256, sha256
 from primitives.ssz import ByteList, Bytes20, Bytes32, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 from primitives.types import ZERO_ROOT, Address, Root
 
+RECEIVE_GAS = 200_000
+"""Usual gas limit of a call without data that pays a contract on another shard."""
 CHANNELS_MAX = 33
 """Maximum number of chains that can exchange cross-shard receipts: 32 shards and the beacon chain."""
 RECEIPT_DATA_BYTES_MAX = 4096

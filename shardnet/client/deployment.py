@@ -195,7 +195,7 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     rpc = ShardClient(client, shard)
     code, balance = rpc.batch([("eth_getCode", (DEPLOYER, "latest")), ("eth_getBalance", (call["from"], "pending"))])
     if code == "0x":
-        raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: create a new network")
+        raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: upgrade the network to Amsterdam, or create a new one")
     if int(balance, 16) <= deployment.value:
         funds = f"{show_coins(int(balance, 16))} coins on shard {shard}"
         advice = unit_advice(deployment.value) or funding_advice(client, call["from"], shard)

@@ -64,7 +64,7 @@ def test_limits_follow_the_rules_of_the_network() -> None:
 
 def test_full_outbox_names_the_options_that_widen_it() -> None:
     assert "raise --messages-per-block, or add --rules 4" in outbox_warning(434, SendingLimit(3, 500))
-    assert "shardnet upgrade --rules 4" in outbox_warning(500, SendingLimit(3, 500), is_fresh=False)
+    assert "shardnet upgrade --rules 5" in outbox_warning(500, SendingLimit(3, 500), is_fresh=False)
     assert outbox_warning(500, SendingLimit(4, 4096)) is None
 
 

@@ -24,7 +24,7 @@ SUITES: dict[str, tuple[Callable[[], list[Case]], int]] = {
     "precompiles": (precompiles.cases, 79),
     "execution_apis": (exchanges.cases, 135),
     "headers": (headers.cases, 14),
-    "presigned": (presigned.cases, 4),
+    "presigned": (presigned.cases, 5),
     "poseidon": (poseidon.cases, 2),
 }
 

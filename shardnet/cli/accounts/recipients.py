@@ -8,12 +8,18 @@ its key can spend on every shard.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
+import click
+
 from primitives.errors import UserError
+from primitives.evm.proxies import DELEGATION_PREFIX
+from primitives.receipts import RECEIVE_GAS
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners, is_precompile
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.api.parameters import get_parameters
 from shardnet.client.calls import address_of
 from shardnet.client.format import with_checksum
@@ -22,25 +28,29 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
 from shardnet.client.traces.calls import describe_failure, from_hex
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
-RECEIVE_GAS = 200_000
-"""Gas limit of the call that pays a contract, unless a simulation shows that it needs more."""
 GAS_MARGIN_FACTOR = 2
 """The call gets at least this multiple of the simulated gas, because the contract's state can change before the delivery."""
-_DELEGATION_PREFIX = "0xef0100"
+_DELEGATION_PREFIX = "0x" + DELEGATION_PREFIX.hex()
 _OVERRIDE = "or add --allow-loss to send anyway"
+_ACCOUNT_METHODS = ("eth_getCode", "eth_getTransactionCount")
+Chain = tuple[str, ShardClient]
+"""A chain's name for the user, and its client."""
+
+allow_loss_option = click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although funds may then be lost.")
 
 
 def checked_request(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:
     """Return the request to send: a cross-shard transfer to a contract becomes a call. Raise UserError if the recipient is unsafe."""
     is_local = request.shard == request.to_shard
-    if is_local and not request.data:
-        return request
     check_shards(client, {"--shard": request.shard, "--to-shard": request.to_shard})
+    if is_local and not request.data:
+        require_no_contract_elsewhere(client, request.to, request.shard)
+        return request
     code = _read_code(client, request.to, request.to_shard)
     if request.data:
         _require_code(client, request.to, request.to_shard, code)
     elif code == "0x":
-        _require_no_contract_on_source(client, request)
+        require_no_contract_elsewhere(client, request.to, request.to_shard)
     elif request.call is None and _is_contract(code):
         return _as_call(client, request, abis)
     return request
@@ -68,10 +78,37 @@ def _require_code(client: Client, address: str, shard: int, code: str) -> None:
         raise UserError(f"{problem}, nothing was sent: check the address and the shard, {_OVERRIDE}")
 
 
-def _require_no_contract_on_source(client: Client, request: TransactionRequest) -> None:
-    if _is_contract(_read_code(client, request.to, request.shard)):
-        problem = f"{with_checksum(request.to)} is a contract on shard {request.shard}, but has no code on shard {request.to_shard}"
-        raise UserError(f"{problem}, nothing was sent: deploy it there first, {_OVERRIDE}")
+def require_no_contract_elsewhere(client: Client, address: str, shard: int) -> None:
+    """Raise UserError if `address` has no code on `shard`, but is a contract on another one. Ignore shards that the node cannot read."""
+    with suppress(CallRefused):
+        code, nonce = ShardClient(client, shard).batch([(method, (address, "pending")) for method in _ACCOUNT_METHODS])
+        # An address without code that has sent a transaction has a key.
+        if code != "0x" or int(nonce, 16):
+            return
+        for other in range(get_shard_count(client)):
+            with suppress(CallRefused):
+                if other != shard and _is_contract(ShardClient(client, other).call("eth_getCode", address, "pending")):
+                    raise _missing_contract(address, f"shard {other}", f"shard {shard}")
+
+
+def require_no_contract_left_behind(address: str, source: Chain, destination: Chain) -> None:
+    """Raise UserError if `address` is a contract on the chain that the funds leave, but has no code on the one where they arrive."""
+    here, there = (rpc.call("eth_getCode", address, "latest") for _, rpc in (source, destination))
+    if _is_contract(here) and there == "0x":
+        raise _missing_contract(address, source[0], destination[0])
+
+
+def require_no_contract(address: str, chain: Chain, destination: str) -> None:
+    """Raise UserError if `address` is a contract on `chain`. Use this if the code on the chain called `destination` cannot be read."""
+    name, rpc = chain
+    if _is_contract(rpc.call("eth_getCode", address, "latest")):
+        problem = f"{with_checksum(address)} is a contract on {name}, and may not exist on {destination}"
+        raise UserError(f"{problem}, nothing was sent: specify an EOA, {_OVERRIDE}")
+
+
+def _missing_contract(address: str, found: str, destination: str) -> UserError:
+    problem = f"{with_checksum(address)} is a contract on {found}, but has no code on {destination}"
+    return UserError(f"{problem}, nothing was sent: check the destination, or deploy the contract there first, {_OVERRIDE}")
 
 
 def _as_call(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:

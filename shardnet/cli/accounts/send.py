@@ -13,7 +13,7 @@ from click.decorators import FC
 from primitives.dev_accounts import GRANT_WEI
 from primitives.errors import UserError
 from shardnet.cli.abi_loading import read_abis, with_verified
-from shardnet.cli.accounts.recipients import checked_request
+from shardnet.cli.accounts.recipients import allow_loss_option, checked_request
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
@@ -72,7 +72,7 @@ class DataType(click.ParamType[bytes]):
 @click.option("--refund-to", type=ADDRESS, help="Address that gets refunds of a call on another shard.  [default: the sender]")
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
 @click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
-@click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although the coins may then be lost.")
+@allow_loss_option
 @click.option("--dry-run", is_flag=True, help="Send nothing. Show the outcome of each call and callback, and the gas that it needs.")
 @click.option("--trace", is_flag=True, help="Wait for all messages, refunds, callbacks and jobs, then print the call tree.")
 @full_option
@@ -116,8 +116,8 @@ def send(
     values such as 42, -1, 1.5ether, true, 0xabcd, '[1,2]' or '(1,"text")'. An address may be the number of a test account.
 
     Coins for a contract on another shard travel as a call that runs its receive function, and are refunded if that reverts. The command
-    refuses to pay a contract that rejects coins or that exists only on the sender's shard, and to send call data to an address without
-    code. With --allow-loss it sends anyway, and a transfer to another shard then runs no code.
+    refuses to pay a contract that rejects coins or that exists only on another shard, and to send call data to an address without code.
+    With --allow-loss it sends anyway, and a transfer to another shard then runs no code.
 
     To call a contract on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 
@@ -153,12 +153,19 @@ def send(
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
     if not allow_loss:
         request = checked_request(client, request, output_abis)
+    return _run(client, request, timeout, form, output_abis, dry_run=dry_run, trace=trace)
+
+
+def _run(
+    client: Client, request: TransactionRequest, timeout: float, form: TreeFormat, abis: Callable[[], Abis], *, dry_run: bool, trace: bool
+) -> int:
+    """Simulate or send the transaction, print what happens, and return the exit code."""
     if dry_run:
-        return _dry_run(client, request, timeout, form, output_abis())
+        return _dry_run(client, request, timeout, form, abis())
     if trace:
-        follow_and_trace(client, request, timeout, form, output_abis())
+        follow_and_trace(client, request, timeout, form, abis())
     else:
-        follow(client, request, timeout, as_json, output_abis)
+        follow(client, request, timeout, form.as_json, abis)
     return 0
 
 

@@ -11,6 +11,7 @@ import click
 from primitives.api.staking import GovernanceProposal, Stakes
 from primitives.economy import BP, Policy
 from primitives.support.texts import printable
+from shardnet.cli.accounts.recipients import allow_loss_option, require_no_contract_elsewhere
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_of_url
 from shardnet.cli.sending import sends
@@ -68,6 +69,7 @@ def _as_text(proposal: GovernanceProposal) -> str:
 @click.option("--pay", type=COINS, help="Coins to pay from the treasury, in place of a parameter.")
 @click.option("--to", type=ADDRESS, help="Address that receives the payment.")
 @shard_of_url("Shard of that address.")
+@allow_loss_option
 @key_file
 @_TIMEOUT
 @on_network
@@ -79,6 +81,7 @@ def propose(
     pay: int | None,
     to: str | None,
     shard: int,
+    allow_loss: bool,
     keys: Path | None,
     timeout: float,
     data_dir: Path,
@@ -96,6 +99,8 @@ def propose(
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     secret = validator_key(data_dir, validator, keys)
     require_shard(staking.client, fields.get("shard", 0))
+    if pay is not None and to is not None and not allow_loss:
+        require_no_contract_elsewhere(staking.client, to, shard)
     steps = staking.instruct(secret, validator, "PROPOSE", **fields)
     print_steps(_proposed(staking.client, steps, validator, pay), as_json)
 

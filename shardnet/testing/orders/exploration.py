@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 
 from primitives.errors import UserError
 from shardnet.testing.orders.activity import describe_trees
@@ -64,19 +65,10 @@ def explore(
     with _holding(shards[0], is_quiet=replay is None) as (snapshot, keep_state), ExitStack() as stack:
         session = stack.enter_context(exploring(shards[0], snapshot, searches_states=searches_states))
         show = stack.enter_context(progress_line())
-        retries = options.retries
         budget = failures_max if replay is None else failures_in(replay)
-        run = OrderRun(
-            shards,
-            users,
-            invariant,
-            always,
-            retries=retries,
-            failures_max=budget,
-            allows_skips=replay is not None or not session.never_skips,
-            recover=recover,
-            delay_arrivals=options.delay_arrivals,
-        )
+        create_run = partial(OrderRun, retries=options.retries, recover=recover, delay_arrivals=options.delay_arrivals)
+        allows_skips = replay is not None or not session.never_skips
+        run = create_run(shards, users, invariant, always, failures_max=budget, allows_skips=allows_skips)
         stack.enter_context(_noting_order(run, users, orders))
         run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
         if replay is None:

@@ -102,5 +102,5 @@ def test_upgrade_command_in_one_container_moves_all_nodes_to_amsterdam(container
     wait_for("readiness of all nodes", lambda: all((status := containers.status(node)) and status.is_ready for node in range(4)))
     assert "the network runs rules 5, amsterdam" in containers.engine.compose("exec", "-T", "node-0", *words)
     containers.shardnet("send", "--rpc", RPC, "--from", "0", "--to", "1", "--value", "1", "--to-shard", "1", "--wait", "finalized")
-    upgraded = 'shardnet_rules_version{state="active", hardfork="amsterdam"} == 4'
+    upgraded = 'shardnet_rules_version{state="active", hardfork="amsterdam"} == 5'
     wait_for("upgrade of every node", lambda: len(containers.prometheus(upgraded)) == 4)

@@ -31,7 +31,7 @@ def test_full_outbox_is_a_warning_for_a_while_and_is_logged_rarely(caplog):
 def test_closed_channel_is_a_warning_whose_remedy_follows_an_upgrade():
     before, after = (monitor(version, closed=(1, 0, 1)).warnings(0) for version in (GENESIS_VERSION, 41))
     assert before[0].startswith("the channel from shard 1 to shard 0 is closed")
-    assert ["upgrade --rules 4" in warning for warning in before + after] == [True, False]
+    assert ["upgrade --rules 5" in warning for warning in before + after] == [True, False]
 
 
 def test_upgrade_that_raises_the_limit_ends_the_warning():

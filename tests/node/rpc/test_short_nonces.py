@@ -46,9 +46,9 @@ def _shorten(fields):
     return fields | {"nonce": hex(2**30 + RECEIPT.source * 2**24 + RECEIPT.nonce)} if "receiptId" in fields else fields
 
 
-@pytest.mark.parametrize("version", [1, 2, 3])
+@pytest.mark.parametrize("version", [1, 31, 51])
 def test_short_nonces_separate_all_sources_and_fit_32_signed_bits(version):
-    form = DeliveryFormat(Parameters(), has_short_nonces=True)
+    form = DeliveryFormat(Parameters(rules_version=2, rules_draft=11), has_short_nonces=True)
     receipts = [replace(RECEIPT, source=source, nonce=at) for source in range(SHARDS_MAX + 1) for at in (0, 2**24 - 1, 2**40 + 1)]
     nonces = {form.nonce(receipt, version) for receipt in receipts}
     assert len(nonces) == len(receipts)

@@ -35,6 +35,13 @@ class Case:
     """The wei per gas that forge must charge on the shard whose base fee has risen."""
 
 
+ALICES_ALIAS = "0x" + alias_of(0, bytes.fromhex(ALICE[2:])).hex()
+
+
+def _underpaid(rules: BlockRules, to: str, data: bytes, base_fees: tuple[int, int, int], gwei: int, expected: str, if_skipped: str) -> Case:
+    return Case(to, COIN + LOW_FEE, data, expected if rules.runs_underpaid_calls else if_skipped, base_fees, prepaid_price=gwei * 10**9)
+
+
 def cases(compiled: Artefact, probe: str, rules: BlockRules) -> dict[str, Case]:
     """Return the cases by name, for the contract Probe at the address `probe`."""
     outbox, call, send = "0x" + OUTBOX.hex(), compiled.encode_call, OUTBOX_CONTRACT.encode_call
@@ -52,13 +59,9 @@ def cases(compiled: Artefact, probe: str, rules: BlockRules) -> dict[str, Case]:
     done, refunded, returned, refused = "call 0>1", "call 0>1!, refund 1>0", "call 0>1, result 1>0", "call 0>1!, result 1>0"
     cheap_call, cheap_ask = send("send", 1, probe, COIN, 200_000, BOB, note), call("ask", 1, probe, note, COIN, 100_000)
     to_owner = ", transfer 1>0" if rules.returns_alias_coins else ""
-    alias = "0x" + alias_of(0, bytes.fromhex(ALICE[2:])).hex()
 
     def funded(data: bytes, expected: str) -> Case:
         return Case(probe, 3 * COIN, call("fundAliasAndAsk", COIN, data), f"transfer 0>1, {expected}, result 1>0")
-
-    def underpaid(to: str, data: bytes, base_fees: tuple[int, int, int], gwei: int, expected: str, if_skipped: str) -> Case:
-        return Case(to, COIN + LOW_FEE, data, expected if rules.runs_underpaid_calls else if_skipped, base_fees, prepaid_price=gwei * 10**9)
 
     return {
         "a transfer runs no code": Case(outbox, COIN, send("transfer", 1, probe), "transfer 0>1"),
@@ -76,11 +79,11 @@ def cases(compiled: Artefact, probe: str, rules: BlockRules) -> dict[str, Case]:
         "the callee and another contract pay the alias": direct(call("payOrigin", COIN, COIN // 4), done + to_owner, 2 * COIN),
         "a reverted payment to the alias": direct(call("regretPayment", COIN, False), done + to_owner, 2 * COIN),
         "a halted payment to the alias": direct(call("regretPayment", COIN, True), done + to_owner, 2 * COIN),
-        "a call of the sender's own alias": direct(b"", done + to_owner, COIN, to=alias),
+        "a call of the sender's own alias": direct(b"", done + to_owner, COIN, to=ALICES_ALIAS),
         "earlier coins of the alias": funded(call("payBack", COIN // 4), done + to_owner),
         "a failed call leaves the alias's coins": funded(refuse, "call 0>1!"),
         "a gas refund": direct(call("setAndClear"), done),
-        "an underpaid call": underpaid(outbox, cheap_call, (0, SPIKE, 0), 5, done, refunded),
+        "an underpaid call": _underpaid(rules, outbox, cheap_call, (0, SPIKE, 0), 5, done, refunded),
         "a delivery sends a message": direct(call("run", outbox, COIN, onward), "call 0>1, transfer 1>2", COIN),
         "a failed delivery sends none": direct(call("runAndRevert", outbox, COIN, onward), refunded, COIN),
         "reverted sends": direct(call("runBetweenReverts", outbox, COIN, onward), "call 0>1, transfer 1>2", 2 * COIN, gas=600_000),
@@ -104,8 +107,8 @@ def cases(compiled: Artefact, probe: str, rules: BlockRules) -> dict[str, Case]:
         "a callback lacks the gas for cold storage": Case(probe, COIN, call("bumpAndAsk", 35_000), returned + "!"),
         "a callback lacks the gas for a cold account": Case(probe, COIN, call("bumpAndAsk", 45_000), returned + "!"),
         "a call pays for a second contract": direct(call("bump"), done),
-        "a callback after an underpaid call": underpaid(probe, cheap_ask, (0, SPIKE, 0), 4, returned, refused),
-        "an underpaid callback": underpaid(probe, cheap_ask, (SPIKE, 0, 0), 2, returned, returned + "!"),
+        "a callback after an underpaid call": _underpaid(rules, probe, cheap_ask, (0, SPIKE, 0), 4, returned, refused),
+        "an underpaid callback": _underpaid(rules, probe, cheap_ask, (SPIKE, 0, 0), 2, returned, returned + "!"),
     }
 
 

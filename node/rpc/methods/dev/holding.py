@@ -39,7 +39,7 @@ async def deliver_message(context: Context, arguments: list[object]) -> object:
 
 @dev_method("dev_failMessage(source, destination, failure) -> object", is_everywhere=True)
 async def fail_message(context: Context, arguments: list[object]) -> object:
-    """Like `dev_deliverMessage`, but the call or callback fails as on a real network. `failure` is `"skip"` or `"out-of-gas"`."""
+    """Like `dev_deliverMessage`, but the call or callback fails. `failure` is `"skip"` or `"out-of-gas"`."""
     source, destination = (parse_number(arguments[at], f"argument {at}", 32) for at in (0, 1))
     name = arguments[2]
     if not isinstance(name, str) or name not in FAILURES:

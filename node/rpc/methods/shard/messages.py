@@ -24,7 +24,7 @@ from primitives.api.message_status import CrossShardTransaction
 from primitives.api.messages import CrossShardMessage, MessageContent, PendingMessage, PendingMessages, UnsignedCall, UnsignedTransfer
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.prices import OSAKA_PRICES
-from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIVE_GAS, CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
 from shard.engine.state.account import is_delegation
@@ -38,8 +38,6 @@ FEE_MARGIN_PERCENT = 25
 """Safety margin added to a cross-shard message's fee, in case the base fee rises before the message is sent. Any excess is refunded."""
 PEER_QUOTE_TIMEOUT_SECONDS = 1.0
 """Time for which `shard_buildCall` waits for a peer's quote. The call works without it."""
-RECEIVE_GAS = 200_000
-"""Gas limit of the call with which `shard_buildTransfer` pays a contract."""
 _DATA_BYTE_GAS = OSAKA_PRICES.floor_nonzero_byte
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import UserError
-from primitives.evm.proxies import DELEGATION_PREFIX
+from shardnet.cli.accounts.recipients import allow_loss_option, require_no_contract_elsewhere
 from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
 from shardnet.cli.accounts.token.twins import require_equal_copies
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @shard_of_url("Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")
-@click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although the tokens may then be lost.")
+@allow_loss_option
 @wait_option("Only finalized also waits for the tokens to arrive on the other shard.", default="finalized")
 @timeout_option
 @on_network
@@ -83,7 +83,7 @@ def send(
     elif number is not None:
         asset.require_sendable(shard, number, holder)
     if not allow_loss:
-        _check_recipient(client, asset, to, shard, to_shard)
+        _check_recipient(client, asset, to, to_shard)
     price = asset.quote(shard, to_shard)
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
@@ -94,18 +94,16 @@ def send(
     print_steps(steps, as_json)
 
 
-def _check_recipient(client: Client, asset: Token, to: str, shard: int, to_shard: int) -> None:
+def _check_recipient(client: Client, asset: Token, to: str, to_shard: int) -> None:
     """Raise UserError if tokens that a plain `sendTo` mints to the account `to` on `to_shard` would probably be lost."""
     from shardnet.client.token_contract import OwnToken
 
     override = "or add --allow-loss to send anyway"
     if to.lower() == asset.address.lower():
         raise UserError(f"{to} is the token itself, which cannot spend tokens: check --to, {override}")
-    here, there = (bytes.fromhex(ShardClient(client, each).call("eth_getCode", to, "latest")[2:]) for each in (shard, to_shard))
-    # An EOA with a delegation keeps its key on every shard.
-    if here and not there and not here.startswith(DELEGATION_PREFIX):
-        raise UserError(f"{to} is a contract on shard {shard}, but has no code on shard {to_shard}: deploy it there first, {override}")
-    if isinstance(asset, OwnToken) and asset.is_hooked(there):
+    require_no_contract_elsewhere(client, to, to_shard)
+    code = ShardClient(client, to_shard).call("eth_getCode", to, "latest")
+    if isinstance(asset, OwnToken) and asset.is_hooked(bytes.fromhex(code[2:])):
         problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
         raise UserError(f"{problem}: call the token's sendAndCall with `send`, {override}")
 

@@ -182,13 +182,11 @@ LOCAL, REMOTE = "http://127.0.0.1:1", "http://chain.invalid"
         (OWNER, ("--to", REMOTE, "--holder", FRIEND, "--holder", HARDHAT_19), "--holder"),
     ],
 )
-def test_public_account_is_rejected_before_a_remote_chain_is_contacted(monkeypatch, tmp_path, key, words, option):
-    monkeypatch.setattr(command, "_chains", Mock(side_effect=AssertionError))
-    done = CliRunner(env={"SHARDNET_KEY": key}).invoke(command.bridge, ["up", *words, "--data-dir", str(tmp_path)])
-    assert f"{option}: everybody knows the key of test account" in str(done.exception)
+def test_public_account_is_rejected_for_a_new_bridge_to_a_remote_chain(bridge, key, words, option):
+    assert f"{option}: everybody knows the key of test account" in bridge.run("up", *words, "--name", "new", key=key)
 
 
-def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge, monkeypatch):
+def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge, monkeypatch, tmp_path):
     bridge.send(5 * 10**17, "0x" + address(2).hex())
     assert "the bridge is open" in bridge.run(*UP)
     assert "everybody knows" in bridge.run("send", "--amount", "0.1", "--to", "1")
@@ -197,6 +195,8 @@ def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge
     assert exposed in bridge.run("send", "--amount", "0.1", "--to", FRIEND, key=USER)
     assert "sent 0.5 coins" in bridge.run("send", "--back", "--amount", "0.5", "--to", FRIEND, key=USER)
     assert f"warning: {exposed}" in bridge.run(*UP)
+    (tmp_path / "bridge.json").unlink()
+    assert "the bridge is open" in bridge.run(*UP), "any data folder can resume it"
     assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 5 * 10**17
     assert "--from: everybody knows" in bridge.run(*UP, "--owner", "0x" + address(0).hex(), key=KEYS[1])
     assert "--from: everybody knows" in bridge.run(*UP, "--name", "new")
@@ -204,3 +204,10 @@ def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge
     bridge.away.chain.world = LocalChain(0).world
     assert "--from: everybody knows" in bridge.run(*UP)
     assert "the bridge is open" in bridge.run("up", "--to", LOCAL)
+
+
+def test_contract_that_the_other_chain_lacks_gets_coins_only_on_request(bridge):
+    bridge.run("up", "--to", LOCAL)
+    contract = bridge.home.chain.create(OWNER, "kit/split_v3", ([FRIEND], [1], 0, 1))
+    assert "but has no code on" in bridge.run("send", "--amount", "0.1", "--to", contract)
+    assert bridge.home.read("sent") == 0

@@ -277,7 +277,7 @@ def test_status_recommends_the_newest_rules_until_the_network_has_adopted_them(c
         assert run("status", "--rpc", dev.url) == 0
         advice, _verdict = capsys.readouterr().out.splitlines()[-2:]
         assert advice.startswith("recommendation: protocol version 4 can lose coins")
-        assert advice.endswith(f" upgrade --rules {NEWEST}")
+        assert advice.endswith(f" upgrade --rules {NEWEST} --rpc {dev.url}")
         assert run("upgrade", "--rpc", dev.url, "--rules", str(NEWEST)) == 0
         assert capsys.readouterr().err.count("change: ") == 4
         assert run("status", "--rpc", dev.url) == 0

@@ -60,6 +60,13 @@ def test_contract_that_is_only_on_the_senders_shard_is_refused(network: Network,
     assert coins(network, COUNTER) == 1
 
 
+def test_local_transfer_to_a_contract_of_another_shard_is_refused(network: Network, pay) -> None:
+    network.shards[0].call("dev_setCode", COUNTER, "0x")
+    assert "is a contract on shard 1, but has no code on shard 0, nothing was sent" in pay(COUNTER, code=1)
+    pay(COUNTER, "--allow-loss")
+    assert coins(network, COUNTER, 0) == 1
+
+
 @pytest.mark.parametrize("shard", [0, 1])
 def test_eip_7702_account_gets_a_plain_transfer(network: Network, pay, shard: int) -> None:
     network.shards[shard].call("dev_setCode", NOBODY, DELEGATION)
