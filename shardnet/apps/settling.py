@@ -70,7 +70,7 @@ class RollupContract:
 
     def _no_rollup(self) -> NoRollup:
         advice = f"copy its address from `{self.start_command}`, which also creates it again after a reset of the chain"
-        return NoRollup(f"there is no rollup at {self.address} on shard {self.shard}: {advice}")
+        return NoRollup(f"there is no rollup at {self.address} on shard {self.shard}: give its shard with --on, or {advice}")
 
     def _lookalike(self) -> Lookalike:
         problem = f"the contract at {self.address} on shard {self.shard} is not a rollup that `{self.start_command}` created"

@@ -420,7 +420,7 @@ class TransactionTracker:
         if self._request.to == "0x" + OUTBOX.hex():
             return "to send coins to another shard, name their receiver with --to and the shard with --to-shard"
         if self._request.data:
-            return "the contract refused the call, check its arguments and --value"
+            return "the contract refused the call, so check that reason, the arguments and --value"
         return "it is a contract, so name the function to call, and send coins only if it accepts them"
 
     def _explain_wait(self, nonce: int) -> str | None:

@@ -254,7 +254,7 @@ def refuse(call: Any) -> Any:
     ("changes", "advice"),
     [
         ({}, f"{TO} on shard 0 .* it is a contract, so name the function to call, and"),
-        ({"data": b"\x01"}, f"{TO} on shard 0 .* the contract refused the call, check its arguments and --value"),
+        ({"data": b"\x01"}, f"{TO} on shard 0 .* the contract refused the call, so check that reason, the arguments and --value"),
         ({"to": "0x" + OUTBOX.hex()}, "name their receiver with --to and the shard with --to-shard"),
         ({"to_shard": 1}, "the Outbox contract on shard 0 .* try again later"),
     ],

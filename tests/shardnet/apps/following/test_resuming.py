@@ -248,7 +248,8 @@ def test_earlier_rollup_is_resumed_from_another_folder_if_its_sequencer_has_post
 def test_protected_rollup_with_the_earlier_rules_is_resumed_and_a_new_one_gets_the_new_rules(folder):
     old = folder.earlier("rollup", "", Edition.PROTECTED)
     for options in ("", "--protect-aliases"):
-        assert (folder.start("rollup", options), folder.errors) == (old, "")
+        assert folder.start("rollup", options) == old
+        assert folder.errors.startswith("warning: this rollup is older than protocol version 5")
     assert Settlement(folder.dev.client, 0, folder.start("rollup", "--from 1")).edition() is Edition.REFUNDING
 
 
