@@ -11,6 +11,7 @@ from primitives.api.moves import MovePlan, MoverCall, MoveStatus, MoveStep, Move
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.apps.placement.dependencies import Dependencies
+from shardnet.apps.placement.holdings import require_no_stranded_tokens
 from shardnet.client.abis.tokens import is_standard_erc20
 from shardnet.client.api.beacon import get_head
 from shardnet.client.api.network import get_shard_count
@@ -80,10 +81,13 @@ class ContractMove:
         self._timeout_seconds = timeout_seconds
         self._address = str(load_account(key).address).lower()
 
-    def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
+    def steps(
+        self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True, allow_loss: bool = False
+    ) -> Iterator[Step]:
         """Move the contracts in `group` to shard `target`, or resume an interrupted move. Yield each step as it completes.
 
         Their balances of the tokens in `assets` move too. With `finds_tokens`, also search for other tokens that the contracts use.
+        With `allow_loss`, move the contracts even if they hold tokens that cannot follow them.
 
         Raises:
             UserError: another account must sign, the move would break a contract, or the user must decide whether to trust a token.
@@ -109,6 +113,8 @@ class ContractMove:
         if added:
             self._check_consent(plan.request, added, dependencies)
         self._check_limits([*group, *added], [*assets, *found], plan.source, target)
+        if not allow_loss:
+            require_no_stranded_tokens(self._client, [*group, *added], plan.source, target)
         for contract in added:
             yield Step("added", f"{contract} moves along, because the others need its code", {"contract": contract})
         for invitation, transaction in zip(plan.invitations, invitations, strict=True):

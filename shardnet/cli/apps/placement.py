@@ -169,6 +169,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.option("--move", "moves", type=PlacementType(), multiple=True, help="A contract and its new shard, without NUMBER. May be repeated.")
 @click.option("--asset", "assets", type=CONTRACT, multiple=True, help="A token to take along, besides those that the contracts use.")
 @click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
+@click.option("--allow-loss", is_flag=True, help="Move even if the contracts hold tokens that cannot follow them.")
 @click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
 @click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
 @click.option("--timeout", type=FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
@@ -179,6 +180,7 @@ def apply(
     moves: tuple[tuple[str, int], ...],
     assets: tuple[str, ...],
     only_assets: bool,
+    allow_loss: bool,
     key: str,
     epochs: int,
     timeout: float,
@@ -195,7 +197,7 @@ def apply(
     client = open_client(data_dir, node, rpc)
     group, target = _select_move(client, advice, moves)
     before = client.call("shard_getLoad")
-    steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
+    steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets, allow_loss=allow_loss)
     first = list(islice(steps, 1))  # If the move is rejected, fail before printing any figures. All steps may be pruned.
     _print_load(before, "before", as_json)
     print_steps(chain(first, steps), as_json)
