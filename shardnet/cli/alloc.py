@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
 from primitives.dev_accounts import COIN
+from primitives.errors import InvalidConfig
+from primitives.evm.proxies import DELEGATION_PREFIX
 from shardnet.cli.options import stacked
 from shardnet.client.format import counted
 from shardnet.cluster.accounts.stored import Accounts
@@ -49,11 +52,20 @@ def load_alloc(path: Path | None, cap_coins: int | None, accounts: Accounts | No
         problem = f"the genesis omits {counted(omitted, 'accounts')} of --alloc with publicly known keys"
         warnings.append(f"{problem}: check that no such account controls one of the file's contracts")
     if cap_coins is not None and (capped := [account for account in alloc if account.balance > cap_coins * COIN]):
-        contracts = sum(bool(account.code) for account in capped)
-        risk = f": check that the {counted(contracts, 'contracts')} among them can still pay all claims" if contracts else ""
-        warnings.append(f"--cap-balances lowers {counted(len(capped), 'balances')} to {counted(cap_coins, 'coins')}{risk}")
+        if is_new:
+            _require_no_contracts(capped, path)
+        warnings.append(f"--cap-balances lowers {counted(len(capped), 'balances')} to {counted(cap_coins, 'coins')}")
     if file.block and any(account.code for account in alloc):
         warnings.append(describe_later_block("--alloc", file.block))
     for warning in warnings if is_new else ():
         click.echo(f"warning: {warning}", err=True)
     return cap_balances(alloc, cap_coins)
+
+
+def _require_no_contracts(capped: Sequence[GenesisAccount], path: Path) -> None:
+    """Raise `InvalidConfig` if the cap would take coins from a contract, which may owe them. An EIP-7702 account counts as an EOA."""
+    contracts = [account for account in capped if account.code and not account.code.startswith(DELEGATION_PREFIX)]
+    if contracts:
+        others = f" and {len(contracts) - 1:,} more" if contracts[1:] else ""
+        problem = f"the cap would take coins that may be owed to others from contract 0x{contracts[0].address.hex()}{others}"
+        raise InvalidConfig("--cap-balances", f"{problem}: raise the cap, or edit {path} to remove the contract or lower its balance")

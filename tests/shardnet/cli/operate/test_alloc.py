@@ -101,9 +101,9 @@ def test_refusal_names_a_cap_with_which_huge_balances_fit(layout, alloc, capsys,
 
 
 def test_cap_spares_the_networks_own_coins_and_lasts(start, layout, alloc, capsys):
-    options = alloc({ADDRESS: FIELDS | {"balance": 2**200}, FAUCET_ACCOUNT.address: {"balance": 2**200}})
+    options = alloc({ADDRESS: {"balance": 2**200}, FAUCET_ACCOUNT.address: {"balance": 2**200}})
     assert start(*SMALL, *options, "--cap-balances", 5) == 0
-    assert "the 1 contract among them" in capsys.readouterr().err
+    assert "lowers 2 balances to 5 coins" in capsys.readouterr().err
     created = accounts(layout)
     assert [created[index].balance // COIN for index in (0, 10, -1)] == [10_000, FAUCET_COINS, 5]
     assert start(*options, "--cap-balances", 5) == start() == start("--fresh", "--yes") == 0
@@ -111,6 +111,16 @@ def test_cap_spares_the_networks_own_coins_and_lasts(start, layout, alloc, capsy
     assert start(*options) == start(*options, "--cap-balances", 6) == 2
     assert start("--fresh", "--yes", "--cap-balances", 4) == 0
     assert accounts(layout)[-1].balance == 4 * COIN
+
+
+def test_cap_that_would_take_a_contracts_coins_is_rejected_and_deletes_nothing(start, layout, alloc, capsys):
+    delegated = {"0x" + "c7" * 20: {"code": "0xef0100" + ADDRESS[2:], "balance": 2**200}}
+    options = alloc({ADDRESS: FIELDS | {"balance": 5 * COIN}} | delegated)
+    assert start(*SMALL, *options, "--cap-balances", 5) == 0
+    before = files(layout.folder)
+    assert start("--fresh", "--yes", *options, "--cap-balances", 4) == 2
+    assert f"from contract {ADDRESS.lower()}: raise the cap" in capsys.readouterr().err
+    assert files(layout.folder) == before
 
 
 def test_huge_genesis_file_in_funded_accounts_is_referred_to_the_cap(layout, alloc, capsys):

@@ -46,7 +46,7 @@ def signed_creation(**fields):
 
 
 def test_capped_balances_count_in_the_supply(alloc):
-    options = alloc({ADDRESS: FIELDS | {"balance": 2**249}})
+    options = alloc({ADDRESS: {"balance": 2**249}})
     refused = subprocess.run([*COMMAND, "dev", "--port", "0", *options], capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS)
     assert (refused.returncode, "set --cap-balances to 10000000000 " in refused.stderr) == (2, True)
     with running(*options, "--cap-balances", "10000000000") as dev:
