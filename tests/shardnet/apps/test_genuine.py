@@ -154,6 +154,33 @@ def test_withdrawal_from_a_refused_rollup_is_sent_with_a_warning(dev, capsys, mo
     assert sent
 
 
+def test_deposit_to_a_contract_of_the_shard_needs_allow_loss(dev, capsys, monkeypatch):
+    address = create_rollup(dev)
+    receivers = []
+    monkeypatch.setattr(Settlement, "require_genuine", lambda _: None)
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.deposit", lambda *arguments: receivers.append(arguments[2]) or ())
+    deposit = ("rollup", "deposit", address, "--amount", 1, "--on", SHARD, "--rpc", dev.url, "--to")
+    assert run(*deposit, address) == 1
+    assert "is a contract on shard 1, and may not exist on the rollup, nothing was sent" in capsys.readouterr().err
+    assert run(*deposit, OWNER) == run(*deposit, address, "--allow-loss") == 0
+    assert receivers == [OWNER, address]
+
+
+def test_withdrawal_to_a_contract_that_only_the_rollup_has_needs_allow_loss(dev, capsys, monkeypatch):
+    """Shard 0 stands in for the rollup."""
+    address = create_rollup(dev, chain_id=int(dev("eth_chainId"), 16))
+    dev("anvil_setCode", contract := "0x" + "44" * 20, "0x00")
+    receivers = []
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.withdraw", lambda *arguments: receivers.append(arguments[3]) or ())
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.ROLLUP", 0)
+    monkeypatch.setattr("shardnet.cli.apps.rollup._open_sequencer", lambda settlement, _: settlement.client)
+    withdraw = ("rollup", "withdraw", address, "--amount", 1, "--sequencer", dev.url, "--on", SHARD, "--rpc", dev.url, "--to")
+    assert run(*withdraw, contract) == 1
+    assert "is a contract on the rollup, but has no code on shard 1, nothing was sent" in capsys.readouterr().err
+    assert run(*withdraw, OWNER) == run(*withdraw, DEPLOYER) == run(*withdraw, contract, "--allow-loss") == 0
+    assert receivers == [OWNER, DEPLOYER, contract]
+
+
 def test_token_that_charges_more_than_a_message_costs_is_refused(dev, capsys):
     """This contract returns 10^18 to every call: as the sender's balance, and as the fee."""
     address = "0x" + "33" * 20

@@ -67,6 +67,21 @@ def test_local_transfer_to_a_contract_of_another_shard_is_refused(network: Netwo
     assert coins(network, COUNTER, 0) == 1
 
 
+def test_treasury_payment_to_a_contract_of_another_shard_is_not_proposed(
+    network: Network, capsys: Captured, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shards = []
+    monkeypatch.setattr("shardnet.cli.staking.gov.validator_key", lambda *_: b"")
+    monkeypatch.setattr("shardnet.cli.staking.gov.StakingClient.instruct", lambda *_, **fields: shards.append(fields["shard"]))
+    monkeypatch.setattr("shardnet.cli.staking.gov._proposed", lambda *_: ())
+    network.shards[0].call("dev_setCode", COUNTER, "0x")
+    propose = ("gov", "propose", "--validator", 0, "--pay", 1, "--to", COUNTER, "--rpc", network.url)
+    assert run(*propose) == 1
+    assert "is a contract on shard 1, but has no code on shard 0, nothing was sent" in capsys.readouterr().err
+    assert run(*propose, "--shard", 1) == run(*propose, "--allow-loss") == 0
+    assert shards == [1, 0]
+
+
 @pytest.mark.parametrize("shard", [0, 1])
 def test_eip_7702_account_gets_a_plain_transfer(network: Network, pay, shard: int) -> None:
     network.shards[shard].call("dev_setCode", NOBODY, DELEGATION)
