@@ -1,7 +1,10 @@
 """Detects that a constructor would leave ownership, roles or tokens with the deployer contract, which it sees as `msg.sender`.
 
 Only the outcome counts: a constructor may take everything and pass it on. Standard events show most cases. Without them, the check looks
-for the deployer's address in the new storage and code. The kit's `src/stranded.js` makes the same check.
+for the deployer's address in the new storage and code.
+
+It also detects a constructor whose result depends on `tx.origin`, by simulating the deployment from a second account. The kit's
+`src/stranded.js` makes the same checks.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ MAPPING_SLOTS_MAX = 512
 """Number of storage slots, from 0, that are tried as the place of a mapping with the deployer as a key."""
 _ADDRESS = bytes.fromhex(DEPLOYER[2:])
 _WORD = _ADDRESS.rjust(32, b"\0")
+_STRANGER = "0x" + keccak256(b"shardnet.stranger")[12:].hex()
 _CALLS = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
 _STATE_DIFF = {"tracer": "prestateTracer", "tracerConfig": {"diffMode": True}}
 _EVENTS: dict[bytes, str] = {
@@ -39,23 +43,56 @@ _EVENTS: dict[bytes, str] = {
 
 
 def require_no_loss(rpc: ShardClient, call: dict[str, str], name: str, option: str) -> None:
-    """Raise UserError if a `call` of the deployer contract would leave something with it, or if the node cannot tell.
+    """Raise UserError if a `call` of the deployer contract would leave something with it or use tx.origin, or if the node cannot tell.
 
     `name` is the name of the new contract, and `option` is how the user turns this check off.
     """
     try:
-        problem = _find_stranded(rpc, call)
+        changed = _trace_changes(rpc, call, "latest")
+        problem = _find_stranded(rpc, call, changed)
+        depends_on_origin = not problem and _depends_on_origin(rpc, call, changed)
     except CallRefused as error:
         if error.is_temporary:
             raise
         cause = f"the node cannot trace the constructor of {name} ({error.message})"
-        raise UserError(printable(f"{cause}: check that it gives nothing to its msg.sender, and pass {option}")) from None
+        raise UserError(printable(f"{cause}: check that it gives nothing to its msg.sender or tx.origin, and pass {option}")) from None
     if problem:
         cause = f"the constructor of {name} would {problem}, which is its msg.sender and which nobody controls"
         raise UserError(printable(f"{cause}: take your account as a constructor argument instead, or pass {option}"))
+    if depends_on_origin:
+        cause = f"the constructor of {name} depends on tx.origin, so whoever deploys it first on another shard could control it there"
+        raise UserError(printable(f"{cause}: take your account as a constructor argument instead, or pass {option}"))
 
 
-def _find_stranded(rpc: ShardClient, call: dict[str, str]) -> str | None:
+def _trace_changes(rpc: ShardClient, call: dict[str, str], block: str, **options: object) -> dict[str, Any]:
+    """Simulate a `call`, and return the new state of the accounts that it changes."""
+    changed: dict[str, Any] = rpc.call("debug_traceCall", call, block, _STATE_DIFF | options)["post"]
+    return changed
+
+
+def _depends_on_origin(rpc: ShardClient, call: dict[str, str], changed: dict[str, Any]) -> bool:
+    """Return whether a stranger could make the same `call`, and leave other code or storage than the `changed` accounts have."""
+    if not _differs_for_stranger(rpc, call, "latest", changed):
+        return False
+    # A new block may have arrived between the two traces, and the constructor may store the time.
+    block = rpc.call("eth_blockNumber")
+    return _differs_for_stranger(rpc, call, block, _trace_changes(rpc, call, block))
+
+
+def _differs_for_stranger(rpc: ShardClient, call: dict[str, str], block: str, changed: dict[str, Any]) -> bool:
+    value = call.get("value", "0x0")
+    copy = {"from": _STRANGER, "to": DEPLOYER, "data": call["data"], "value": value}
+    theirs = _trace_changes(rpc, copy, block, stateOverrides={_STRANGER: {"balance": value}})
+    # Only a successful deployment changes the deployer's nonce.
+    return DEPLOYER in theirs and _contents(theirs) != _contents(changed)
+
+
+def _contents(changed: dict[str, Any]) -> dict[tuple[str, str], object]:
+    """Return the code and storage of changed accounts, without their nonces and balances."""
+    return {(address, part): account[part] for address, account in changed.items() for part in ("code", "storage") if part in account}
+
+
+def _find_stranded(rpc: ShardClient, call: dict[str, str], changed: dict[str, Any]) -> str | None:
     """Simulate a `call` of the deployer contract. Return a clause that says what the constructor would leave with it, or None."""
     holdings = _Holdings()
     for log in _logs(rpc.call("debug_traceCall", call, "latest", _CALLS)):
@@ -65,7 +102,6 @@ def _find_stranded(rpc: ShardClient, call: dict[str, str]) -> str | None:
         return f"give {' and '.join(held).replace(' and', ',', max(len(held) - 2, 0))} to {deployer}"
     if _ADDRESS in bytes.fromhex(call["data"][2:]):  # The contract names the deployer on purpose.
         return None
-    changed = rpc.call("debug_traceCall", call, "latest", _STATE_DIFF)["post"]
     is_stored = any(_stores_deployer(account) for address, account in changed.items() if address not in holdings.offered)
     return f"store the address of {deployer}" if is_stored else None
 

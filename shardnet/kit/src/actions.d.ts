@@ -49,7 +49,7 @@ export interface DeployOptions {
   account?: Account | Address;
   /** Errors of other contracts that this one may pass on. A `Network` adds those in the project's `out/` and `artifacts/`. */
   errors?: Abi;
-  /** Deploy even if ownership, roles or tokens would stay with the deterministic deployer. By default, that throws. */
+  /** Deploy even if ownership, roles or tokens would stay with the deterministic deployer, or the constructor depends on `tx.origin`. */
   allowLoss?: boolean;
 }
 

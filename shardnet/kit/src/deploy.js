@@ -2,7 +2,7 @@ import { concat, encodeDeployData, getAddress, getContractAddress, isAddress, is
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { contractOn, explainingShards } from "./contracts.js";
 import { decodeError, formatError, kitErrors } from "./errors.js";
-import { findStranded } from "./stranded.js";
+import { findLoss } from "./stranded.js";
 import { DEPLOYER } from "./system.js";
 
 export function deployEverywhere(clients, artifact, options) {
@@ -74,16 +74,16 @@ async function deployOnShards(clients, shards, artifact, { args, salt, value, ac
   return explainingShards({ address, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, [...abi, ...passedOn])) });
 }
 
-/** Throw if the constructor would leave something with the deployer. `data` is that of the call to the deployer. */
+/** Throw if the constructor would leave something with the deployer, or depends on `tx.origin`. `data` calls the deployer. */
 async function requireNoLoss(client, shard, account, data, value) {
   const sender = account ?? client.account;
   const call = { from: sender?.address ?? sender, to: DEPLOYER, data, value: toHex(value ?? 0n) };
-  const problem = await findStranded(client, call).catch((cause) => {
+  const problem = await findLoss(client, call).catch((cause) => {
     throw deploymentError(shard, `its constructor cannot be simulated: ${cause.details ?? cause.message}`, cause);
   });
   if (!problem) return;
   const remedy = "take your account as a constructor argument instead, or pass `allowLoss: true`";
-  throw new Error(`The constructor would ${problem}, which is its msg.sender and which nobody controls: ${remedy}.`);
+  throw new Error(`The constructor ${problem}: ${remedy}.`);
 }
 
 /** Return the linked creation code of an artifact, followed by the constructor's arguments. */

@@ -111,7 +111,7 @@ export interface ScriptOptions {
   account?: Account | Hex;
   /** The timeout for compiling, simulating and sending, in milliseconds. The default is five minutes. */
   timeoutMs?: number;
-  /** Go on even if a contract with a salt would leave ownership, roles or tokens with the deterministic deployer. */
+  /** Go on even if a salted contract would leave assets with the deterministic deployer, or its constructor depends on `tx.origin`. */
   allowLoss?: boolean;
 }
 

@@ -1,5 +1,6 @@
 // Detects that a constructor would leave ownership, roles or tokens with the deterministic deployer, which it sees as `msg.sender`.
-// `shardnet deploy` makes the same check, in shardnet/client/traces/stranded.py.
+// Also detects a constructor whose result depends on `tx.origin`.
+// `shardnet deploy` makes the same checks, in shardnet/client/traces/stranded.py.
 import { concat, keccak256, pad, toEventSelector, toHex } from "viem";
 import { DEPLOYER } from "./system.js";
 
@@ -7,6 +8,7 @@ import { DEPLOYER } from "./system.js";
 const MAPPING_SLOTS_MAX = 512;
 const DIGITS = DEPLOYER.slice(2).toLowerCase();
 const WORD = BigInt(DEPLOYER);
+const STRANGER = `0x${keccak256(toHex("shardnet.stranger")).slice(26)}`;
 const EVENTS = new Map(
   [
     "OwnershipTransferred(address,address)",
@@ -21,12 +23,50 @@ const EVENTS = new Map(
 
 let mappingEntries;
 
-/** Simulate a `call` of the deployer. Return a clause that says what the constructor would leave with it, or null. */
-export async function findStranded(client, call) {
-  const trace = (tracer, tracerConfig) => client.request({ method: "debug_traceCall", params: [call, "latest", { tracer, tracerConfig }] });
-  const holdings = { owned: new Set(), offered: new Set(), roles: new Set(), tokens: new Map() };
-  const frame = await trace("callTracer", { withLog: true });
+/** Simulate a `call` of the deployer. Return a clause that says why the constructor is unsafe, or null. */
+export async function findLoss(client, call) {
+  const frame = await trace(client, call, "latest", { tracer: "callTracer", tracerConfig: { withLog: true } });
   if (frame.error) return null; // The deployment itself reports the constructor's error.
+  const changed = await traceChanges(client, call, "latest");
+  const stranded = findStranded(call, frame, changed);
+  if (stranded) return `would ${stranded}, which is its msg.sender and which nobody controls`;
+  if (!(await dependsOnOrigin(client, call, changed))) return null;
+  return "depends on tx.origin, so whoever deploys it first on another shard could control it there";
+}
+
+function trace(client, ...params) {
+  return client.request({ method: "debug_traceCall", params });
+}
+
+/** Simulate a `call`, and return the new state of the accounts that it changes. */
+async function traceChanges(client, call, block, stateOverrides) {
+  const { post } = await trace(client, call, block, { tracer: "prestateTracer", tracerConfig: { diffMode: true }, stateOverrides });
+  return post;
+}
+
+/** Return whether a stranger could make the same `call`, and leave other code or storage than the `changed` accounts have. */
+async function dependsOnOrigin(client, call, changed) {
+  if (!(await differsForStranger(client, call, "latest", changed))) return false;
+  // A new block may have arrived between the two traces, and the constructor may store the time.
+  const block = await client.request({ method: "eth_blockNumber" });
+  return differsForStranger(client, call, block, await traceChanges(client, call, block));
+}
+
+async function differsForStranger(client, call, block, changed) {
+  const theirs = await traceChanges(client, { ...call, from: STRANGER }, block, { [STRANGER]: { balance: call.value } });
+  // Only a successful deployment changes the deployer's nonce.
+  return `0x${DIGITS}` in theirs && contentsOf(theirs) !== contentsOf(changed);
+}
+
+/** Return the code and storage of changed accounts as text, without their nonces and balances. Nodes sort accounts and slots. */
+function contentsOf(changed) {
+  const accounts = Object.entries(changed).filter(([, { code, storage }]) => code || storage);
+  return JSON.stringify(accounts.map(([address, { code, storage }]) => [address, code, storage]));
+}
+
+/** Return a clause that says what a `call` with this call tree and these `changed` accounts leaves with the deployer, or null. */
+function findStranded(call, frame, changed) {
+  const holdings = { owned: new Set(), offered: new Set(), roles: new Set(), tokens: new Map() };
   for (const log of logsOf(frame)) apply(holdings, log);
   const held = [];
   if ([...holdings.owned].some((contract) => !holdings.offered.has(contract))) held.push("ownership");
@@ -34,8 +74,7 @@ export async function findStranded(client, call) {
   if ([...holdings.tokens.values()].some((amount) => amount > 0n)) held.push("tokens");
   if (held.length) return `give ${new Intl.ListFormat("en-GB").format(held)} to the deployer contract ${DEPLOYER}`;
   if (call.data.toLowerCase().includes(DIGITS)) return null; // The contract names the deployer on purpose.
-  const { post } = await trace("prestateTracer", { diffMode: true });
-  const isStored = Object.entries(post).some(([address, account]) => !holdings.offered.has(address) && storesDeployer(account));
+  const isStored = Object.entries(changed).some(([address, account]) => !holdings.offered.has(address) && storesDeployer(account));
   return isStored ? `store the address of the deployer contract ${DEPLOYER}` : null;
 }
 
