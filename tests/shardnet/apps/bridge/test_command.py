@@ -206,8 +206,8 @@ def test_deployed_bridge_that_trusts_a_public_account_can_only_be_emptied(bridge
     assert "the bridge is open" in bridge.run("up", "--to", LOCAL)
 
 
-def test_contract_that_the_other_chain_lacks_gets_coins_only_on_request(bridge):
+def test_contract_that_the_other_chain_lacks_gets_no_coins(bridge):
     bridge.run("up", "--to", LOCAL)
-    contract = bridge.home.chain.create(OWNER, "kit/split_v3", ([FRIEND], [1], 0, 1))
+    contract = bridge.home.chain.create(OWNER, "kit/meter_v2", (3600,))
     assert "but has no code on" in bridge.run("send", "--amount", "0.1", "--to", contract)
     assert bridge.home.read("sent") == 0
