@@ -27,6 +27,8 @@ FILES = {
     "vault": "vault_v2",
 }
 """The name of each contract's files in `FOLDER`, without the extension, by the contract's plain name."""
+TAKING_INCOME = ("dao", "lock", "split", "vault")
+"""The contracts that pass on any ERC-20 that is transferred to them. The others keep it forever."""
 UNPROTECTED = ("lockbox", "rollup", "zk_rollup")
 """The first versions that let a stranger take the coins of an alias. They remain only so that commands can resume deployed ones."""
 _COMMANDS = {"gateway": "bridge up", "lockbox": "bridge up", "rollup": "rollup start", "zk_rollup": "zk start"}
@@ -36,6 +38,18 @@ _VERSION = re.compile(r"_v\d+$")
 def library_file(name: str) -> str | None:
     """Return the file name of the library contract with this plain name or file name, such as "split_v3" for "split", or None."""
     return name if name in FILES.values() else FILES.get(name)
+
+
+def library_name(code: bytes) -> str | None:
+    """Return the plain name of the library contract whose selectors are all in this deployed code, or None.
+
+    The code itself cannot be compared, because it changes with every correction.
+    """
+    for name, file in FILES.items():
+        # The compiler drops a selector's leading zeros.
+        if all(selector.lstrip(b"\0") in code for selector, _ in artefact(f"kit/{file}").methods.values()):
+            return name
+    return None
 
 
 def replacement_advice(name: str) -> str | None:

@@ -5,7 +5,8 @@
 @notice Holders lock tokens to vote. Each lock is a ticket, which can vote only on later proposals, so tokens borrowed for one proposal
         come too late. A proposal that has passed is paid after a delay, and expires if nobody executes it.
         All votes take place on the home shard. The DAO's twins on other shards forward their income there. A plain ERC-20 cannot move, so
-        a twin pays it out when a proposal on the home shard says so.
+        a twin pays it out when a proposal on the home shard says so. A twin accepts and forwards nothing until the home has connected
+        to it, because the DAO may be impossible to deploy on the home shard.
 @dev The treasury is whatever the contract holds, except for locked tokens and for grants that wait to be withdrawn. It is computed from
      balances, because token transfers and coins from another shard run no code here. The zero address as an asset means coins.
 """
@@ -73,7 +74,7 @@ COINS: constant(address) = empty(address)
 SECONDS_MAX: constant(uint256) = 31_536_000
 # The time after the delay in which a passed proposal can be executed: 14 days.
 EXECUTION_SECONDS: constant(uint256) = 1_209_600
-# The gas limit of `receiveGrant`, which is about twice what it uses.
+# The gas limit of messages to a twin, which is about twice what `receiveGrant` uses.
 GRANT_GAS: constant(uint64) = 250_000
 OUTBOX: constant(Outbox) = Outbox(0x0000000000000000000000000000000000005A01)
 INBOX: constant(Inbox) = Inbox(0x0000000000000000000000000000000000005a02)
@@ -91,6 +92,8 @@ quorumBp: public(immutable(uint256))
 # The number of token units that must vote in favour, however few are locked.
 quorumMin: public(immutable(uint256))
 
+# Whether this twin has heard from the DAO on the home shard.
+isConnected: public(bool)
 # Grants that have not been withdrawn yet, by asset.
 owedTotal: public(HashMap[address, uint256])
 lockedTotal: public(uint256)
@@ -145,6 +148,10 @@ def __default__():
     @notice Accepts a plain payment for the treasury. It emits no event, so the 2,300 gas of Solidity's `transfer` are enough.
     """
     assert len(msg.data) == 0, "no such function"
+    # This is `_check_connected`, in the only form that fits the 2,300 gas.
+    if IS_HOME:
+        return
+    assert self.isConnected, "call connect on the home shard first"
 
 
 @external
@@ -153,6 +160,7 @@ def fill():
     """
     @notice Adds coins to the treasury, and emits `Moved`. A twin forwards them to the home shard.
     """
+    self._check_connected()
     purse._note(convert(b"treasury", bytes32), msg.sender, self, COINS, msg.value)
     if not IS_HOME:
         extcall OUTBOX.transfer(homeShard, self, value=msg.value)
@@ -167,12 +175,33 @@ def sendHome(asset: address):
             The unused part of the fee goes to the treasury.
     """
     assert not IS_HOME, "this is the home shard"
+    self._check_connected()
     amount: uint256 = self._treasury(asset)
     assert amount > 0, "nothing to send"
     if asset == COINS:
         extcall OUTBOX.transfer(homeShard, self, value=amount)
     else:
         extcall Token(asset).sendTo(homeShard, self, amount, value=msg.value)
+
+
+@external
+@payable
+def connect(shard: uint32):
+    """
+    @notice Tells the twin on `shard` that its home exists. Anybody can call this, and repeat it if the message fails. Attach the message's
+            fee, whose unused part is refunded.
+    """
+    assert IS_HOME, "call connect on the home shard"
+    extcall OUTBOX.send(shard, self, 0, GRANT_GAS, msg.sender, method_id("receiveConnection()"), value=msg.value)
+
+
+@external
+def receiveConnection():
+    """
+    @notice Lets this twin accept and forward income. Only the DAO on the home shard can call this.
+    """
+    self._check_from_home()
+    self.isConnected = True
 
 
 @external
@@ -290,7 +319,7 @@ def receiveGrant(number: uint256, to: address, asset: address, amount: uint256):
     """
     @notice Credits a payment that the home shard has decided. Only the DAO on that shard can call this.
     """
-    assert not IS_HOME and msg.sender == staticcall INBOX.aliasOf(homeShard, self), "only the DAO on the home shard"
+    self._check_from_home()
     self._grant(number, to, asset, amount)
 
 
@@ -344,6 +373,18 @@ def _grant(number: uint256, to: address, asset: address, amount: uint256):
     self.proposals[number].isPaid = True
     self.owedTotal[asset] += amount
     purse._credit(convert(b"grant", bytes32), self, to, asset, amount)
+
+
+@internal
+@view
+def _check_from_home():
+    assert not IS_HOME and msg.sender == staticcall INBOX.aliasOf(homeShard, self), "only the DAO on the home shard"
+
+
+@internal
+@view
+def _check_connected():
+    assert IS_HOME or self.isConnected, "call connect on the home shard first"
 
 
 @internal

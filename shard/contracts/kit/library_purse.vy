@@ -8,6 +8,7 @@
 """
 
 from ethereum.ercs import IERC20
+import token_support
 
 event Paid:
     stream: indexed(bytes32)
@@ -26,6 +27,8 @@ event Moved:
 
 COINS: constant(address) = empty(address)
 INBOX: constant(address) = 0x0000000000000000000000000000000000005a02
+# The number of channels in Outbox.
+CHAINS_MAX: constant(uint256) = 64
 
 # By account and token.
 owed: public(HashMap[address, HashMap[address, uint256]])
@@ -56,10 +59,12 @@ def _authorize(account: address, to: address):
     """
     Reverts unless the caller may have an account's money paid to `to`.
     An account without code may be an alias, whose owner may be unable to move tokens from there. Before protocol version 5, a stranger can
-    also take its coins. So such an account must call.
+    also take its coins. So such an account must call. An alias cannot call on its owner's own shard, so there the owner calls for it.
     """
-    assert to == account or msg.sender == account, "only the account names another receiver"
-    assert account.is_contract or msg.sender == account, "only the account can withdraw"
+    if msg.sender == account or self._is_callers_alias(account):
+        return
+    assert to == account, "only the account names another receiver"
+    assert account.is_contract, "only the account can withdraw"
 
 
 @internal
@@ -85,15 +90,15 @@ def _return(stream: bytes32, account: address, token: address, amount: uint256):
 @internal
 def _return_coins_now(stream: bytes32, amount: uint256):
     """
-    Pays coins back to the caller. If it is an alias or rejects them, it can withdraw them instead. Call this last: it runs foreign code.
+    Pays change to the caller. An alias's change joins its message's refund. A caller that rejects the coins can withdraw them instead.
+    Call this last: it runs foreign code.
     """
     if amount == 0:
         return
-    if not self._is_calling_alias(msg.sender):
-        if raw_call(msg.sender, b"", value=amount, revert_on_failure=False):
-            self._note(stream, self, msg.sender, COINS, amount)
-            return
-    self._return(stream, msg.sender, COINS, amount)
+    if raw_call(msg.sender, b"", value=amount, revert_on_failure=False):
+        self._note(stream, self, msg.sender, COINS, amount)
+    else:
+        self._return(stream, msg.sender, COINS, amount)
 
 
 @internal
@@ -121,7 +126,7 @@ def _pull(token: address, amount: uint256):
 
 @internal
 def _give(token: address, to: address, amount: uint256):
-    self._check_receiver(to)
+    self._check_holder(to)
     if token == COINS:
         # They would join the message's refund, whose address a stranger may have chosen. Tokens stay on an alias, so it may receive those.
         assert not self._is_calling_alias(to), "an alias cannot keep coins: specify an account on this shard"
@@ -145,6 +150,16 @@ def _check_receiver(to: address):
 
 @internal
 @view
+def _check_holder(to: address):
+    """
+    Reverts if `to` could never move an asset that it receives on this shard.
+    """
+    self._check_receiver(to)
+    assert not self._is_callers_alias(to), "an alias cannot act on its owner's shard: specify another receiver"
+
+
+@internal
+@view
 def _held(token: address) -> uint256:
     """
     Returns this contract's balance of coins or of a token. A token that is not deployed on this shard has none.
@@ -154,6 +169,22 @@ def _held(token: address) -> uint256:
     if not token.is_contract:
         return 0
     return staticcall IERC20(token).balanceOf(self)
+
+
+@internal
+@view
+def _is_callers_alias(account: address) -> bool:
+    """
+    Returns whether the account is the alias that represents the caller on other shards.
+    """
+    if account == msg.sender or account.is_contract:
+        return False
+    # No system contract returns this shard's number, and hashing every number is cheaper than asking Outbox about each.
+    for shard: uint256 in range(CHAINS_MAX):
+        digest: bytes32 = keccak256(concat(b"shardnet.alias", convert(convert(shard, uint32), bytes4), convert(msg.sender, bytes20)))
+        if convert(digest, uint256) % 2 ** 160 == convert(account, uint256):
+            return not token_support._is_other_chain(shard)
+    return False
 
 
 @internal

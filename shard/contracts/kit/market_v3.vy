@@ -134,7 +134,7 @@ def _deliver(collection: address, tokenId: uint256, to: address):
     """
     Sends an NFT to `to`. Call this last, because it runs the receiver's code.
     """
-    purse._check_receiver(to)
+    purse._check_holder(to)
     if to.is_contract:
         extcall Collection(collection).safeTransferFrom(self, to, tokenId)
     else:

@@ -56,7 +56,7 @@ def add(amount: uint256, tokens: uint256, sharesMin: uint256, to: address) -> ui
             and gets excess coins back.
     @return The shares that `to` receives.
     """
-    purse._check_receiver(to)
+    purse._check_holder(to)
     supply: uint256 = shares.totalSupply
     made: uint256 = 0
     used: uint256[2] = [amount, tokens]

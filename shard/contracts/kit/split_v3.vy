@@ -89,14 +89,9 @@ def isDividedHere(token: address) -> bool:
 def withdraw(payee: address, token: address, to: address) -> uint256:
     """
     @notice Pays a payee's share, and returns the amount. The payee chooses the receiver. Others can only have a contract paid.
-    @dev An alias cannot call on its owner's own shard, so there the owner withdraws for it.
     """
     assert self._is_divided_here(token), "call sendHome, then withdraw on the home shard"
-    if self._is_callers_alias(payee):
-        assert to != payee, "an alias cannot act on its owner's shard: specify another receiver"
-    else:
-        assert to == payee or msg.sender == payee, "only the payee names another receiver"
-        purse._authorize(payee, to)
+    purse._authorize(payee, to)
     amount: uint256 = self._due(payee, token)
     assert amount > 0, "nothing to withdraw"
     self.paidTotal[token] += amount
@@ -119,17 +114,6 @@ def sendHome(token: address):
         extcall OUTBOX.transfer(homeShard, self, value=self.balance)
     else:
         extcall Token(token).sendTo(homeShard, self, staticcall IERC20(token).balanceOf(self), value=msg.value)
-
-
-@internal
-@view
-def _is_callers_alias(payee: address) -> bool:
-    """
-    Returns whether the payee is the alias that represents the caller on other shards.
-    """
-    here: uint32 = convert(chain.id + convert(homeShard, uint256) - HOME_CHAIN, uint32)
-    digest: bytes32 = keccak256(concat(b"shardnet.alias", convert(here, bytes4), convert(msg.sender, bytes20)))
-    return convert(payee, uint256) == convert(digest, uint256) % 2 ** 160
 
 
 @internal

@@ -45,6 +45,15 @@ ASSET_DECIMALS_MAX: constant(uint256) = 30
 # These limits prevent overflow.
 ASSETS_MAX: constant(uint256) = 2 ** 112
 SHARES_MAX: constant(uint256) = 2 ** 136
+# Every library contract that pays coins has one of these views.
+LIBRARY_VIEWS: constant(bytes4[4]) = [
+    method_id("owed(address,address)", output_type=bytes4),
+    method_id("due(address,address)", output_type=bytes4),
+    method_id("released(address)", output_type=bytes4),
+    method_id("pledged(address)", output_type=bytes4),
+]
+# Enough for each of them. It limits the gas that a fallback function can waste.
+VIEW_GAS: constant(uint256) = 50_000
 
 # The token that borrowers pledge. The zero address means coins.
 collateral: public(immutable(address))
@@ -277,9 +286,10 @@ def liquidate(borrower: address, most: uint256, to: address) -> uint256:
 def __default__():
     """
     @notice Accepts coins that a contract pays, such as a market's fee. A user's plain payment is a mistaken `pledge`, and is rejected.
+            If the collateral is coins, only library contracts may pay, because any other contract could be a borrower's wallet.
     """
     assert len(msg.data) == 0, "no such function"
-    assert msg.sender != tx.origin, "call pledge to deposit collateral"
+    assert msg.sender != tx.origin and (collateral != purse.COINS or self._is_library(msg.sender)), "call pledge to deposit collateral"
 
 
 @external
@@ -308,7 +318,7 @@ def sweep(token: address, to: address) -> uint256:
 
 @internal
 def _enter(assets: uint256, made: uint256, receiver: address):
-    purse._check_receiver(receiver)
+    purse._check_holder(receiver)
     assert not loans._is_marked_down(), "a bad loan must be repaid or liquidated first"
     assert made > 0, "too little for a share"
     assert assets <= self._room() and shares.totalSupply + made <= SHARES_MAX, "more than the vault can count"
@@ -406,6 +416,23 @@ def _to_assets(given: uint256, rounds_up: bool) -> uint256:
     product: uint256 = given * (self._total() + 1)
     supply: uint256 = shares.totalSupply + VIRTUAL_SHARES
     return rounding._divide_up(product, supply) if rounds_up else product // supply
+
+
+@internal
+@view
+def _is_library(payer: address) -> bool:
+    """
+    Returns whether a contract responds to one of `LIBRARY_VIEWS`.
+    """
+    for getter: bytes4 in LIBRARY_VIEWS:
+        succeeded: bool = False
+        result: Bytes[32] = b""
+        succeeded, result = raw_call(
+            payer, concat(getter, abi_encode(self, purse.COINS)), max_outsize=32, gas=VIEW_GAS, is_static_call=True, revert_on_failure=False
+        )
+        if succeeded and len(result) == 32:
+            return True
+    return False
 
 
 @internal

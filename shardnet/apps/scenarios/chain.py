@@ -18,7 +18,7 @@ from shardnet.client.logs import Emitters, Topics, read_logs
 from shardnet.client.rpc import BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
-GAS = 4_000_000
+GAS = 4_200_000
 """Default gas limit of a contract call. It is enough to deploy the largest bundled contract in shard/contracts/kit."""
 TRANSFER_GAS = 100_000
 """Gas limit of a coin transfer. It allows for a recipient that is a contract and runs code."""

@@ -129,6 +129,20 @@ def test_send_rejects_receivers_that_would_lose_the_tokens_and_the_guide_pays_on
     assert world.receiver.read.accepted() == 5 * 10**18
 
 
+def test_send_rejects_a_library_contract_unless_it_passes_the_tokens_on(world, token, shardnet):
+    owner = world.network.accounts[0]
+    meter = world.network.deploy("meter", [60], shard=1)
+    lock = world.network.deploy("lock", [token, owner, 0, 1], shard=1)
+    send = f"token send {token.address} --from 0 --to-shard 1 --amount 1 --to"
+    assert "is the library's meter contract" in shardnet(f"{send} {meter.address}", 1)
+    shardnet(f"{send} {meter.address} --allow-loss")
+    shardnet(f"{send} {lock.address}")
+    assert [token.on[1].read.balanceOf(each) for each in (meter, lock)] == [10**6, 10**6]
+    nft = world.network.deploy_nft(minter=owner)
+    nft.on[0].write.mint(owner, "")
+    assert "never return an NFT" in shardnet(f"token send {nft.address} --from 0 --to-shard 1 --id 1 --to {lock.address}", 1)
+
+
 @pytest.mark.parametrize(("home", "other"), [(0, 1), (1, 0)])
 def test_balance_and_trace_name_the_way_back_from_a_shard_without_the_token(world, shardnet, home, other):
     alice = world.network.accounts[0]

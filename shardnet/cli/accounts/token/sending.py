@@ -83,7 +83,7 @@ def send(
     elif number is not None:
         asset.require_sendable(shard, number, holder)
     if not allow_loss:
-        _check_recipient(client, asset, to, to_shard)
+        _check_recipient(client, asset, to, to_shard, is_nft=number is not None)
     price = asset.quote(shard, to_shard)
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
@@ -94,16 +94,21 @@ def send(
     print_steps(steps, as_json)
 
 
-def _check_recipient(client: Client, asset: Token, to: str, to_shard: int) -> None:
+def _check_recipient(client: Client, asset: Token, to: str, to_shard: int, *, is_nft: bool) -> None:
     """Raise UserError if tokens that a plain `sendTo` mints to the account `to` on `to_shard` would probably be lost."""
+    from shard.contracts.library import TAKING_INCOME, library_name
     from shardnet.client.token_contract import OwnToken
 
     override = "or add --allow-loss to send anyway"
     if to.lower() == asset.address.lower():
         raise UserError(f"{to} is the token itself, which cannot spend tokens: check --to, {override}")
     require_no_contract_elsewhere(client, to, to_shard)
-    code = ShardClient(client, to_shard).call("eth_getCode", to, "latest")
-    if isinstance(asset, OwnToken) and asset.is_hooked(bytes.fromhex(code[2:])):
+    code = bytes.fromhex(ShardClient(client, to_shard).call("eth_getCode", to, "pending")[2:])
+    name = library_name(code)
+    if name and (is_nft or name not in TAKING_INCOME):
+        problem = f"{to} is the library's {name} contract, which can never return {'an NFT' if is_nft else 'tokens'} sent this way"
+        raise UserError(f"{problem}: send to your own account on shard {to_shard} and call the contract from there, {override}")
+    if isinstance(asset, OwnToken) and asset.is_hooked(code):
         problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
         raise UserError(f"{problem}: call the token's sendAndCall with `send`, {override}")
 

@@ -23,6 +23,10 @@ class Place:
         self.votes.approve(self.member, dao)
         self.member.must(dao, "lock", 1)
 
+    def connect(self):
+        self.member.must(self.home, "connect", AWAY, value=10**16)
+        self.network.deliver_all()
+
     def execute(self):
         self.member.must(self.home, "execute", 1, value=self.home.ask("executionFee", 1))
 
@@ -31,9 +35,11 @@ class Place:
 def test_twin_forwards_coins_and_cross_shard_tokens_and_has_no_votes(rules):
     place = Place(rules)
     member, away = place.member, place.away
+    place.connect()
     member.must(away, "fill", value=50)
     assert away.ask("treasury") == 0
-    assert member.pay(away, 20)
+    payment = away.world.pay(0, away, 20)
+    assert (payment.status, payment.gas_used - 21_000 <= 2_300) == (1, True), "Solidity's transfer passes on only 2,300 gas"
     place.votes.give(away.at, 7, AWAY)
     member.must(away, "sendHome", COINS)
     member.must(away, "sendHome", place.votes.at, value=place.votes.contracts[AWAY].ask("quoteTo", HOME))
@@ -61,11 +67,19 @@ def test_twin_pays_a_plain_token_once_and_only_as_the_home_shard_decides(rules):
     assert (place.away.ask("owed", GRANTEE, dollar.at), place.away.ask("treasury", dollar.at)) == (60, 140)
 
 
-def test_twin_needs_no_voting_token():
-    world = World(shard=AWAY)
-    dao = world.deploy("kit/dao_v3", HOSTILE, 0, 1, 0, 0, 1, HOME, is_twin=True)
-    world.must(0, dao, "fill", value=50)
-    assert world.balance(dao) == 0
+@pytest.mark.parametrize("rules", [1, 5])
+def test_twin_without_a_home_neither_accepts_coins_nor_forwards_anything(rules):
+    network = Network(1, rules_version=rules)
+    world, token = network.home, create_asset(network, "cross-shard token")
+    dao = network.deploy("dao_v3", HOSTILE, 0, 1, 0, 0, 1, AWAY)
+    network.credit(world, dao, 5)
+    token.give(dao.at, 5)
+    for stranger in (Account(network, "local"), Remote(network, "remote")):
+        assert not stranger.call(dao, "receiveConnection")
+        assert not stranger.call(dao, "connect", AWAY, value=10**16)
+        assert not stranger.pay(dao, 50)
+    for call in (("fill",), ("sendHome", COINS), ("sendHome", token.at)):
+        assert world.reason(0, dao, *call, value=10**16) == "call connect on the home shard first"
 
 
 @pytest.mark.parametrize(

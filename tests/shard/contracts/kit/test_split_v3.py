@@ -108,7 +108,7 @@ def test_owner_of_an_alias_withdraws_its_share_on_its_own_shard():
     world, alias = World(shard=1), alias_of(1, address(IDA))
     split = world.deploy("kit/split_v3", [alias], [1], 0, FIRST_CHAIN)
     world.pay(JON, split, 100)
-    assert world.reason(JON, split, "withdraw", alias, COINS, address(JON)) == "only the payee names another receiver"
+    assert world.reason(JON, split, "withdraw", alias, COINS, address(JON)) == "only the account names another receiver"
     assert world.reason(IDA, split, "withdraw", alias, COINS, alias).startswith("an alias cannot act on its owner's shard")
     world.must(IDA, split, "withdraw", alias, COINS, HOSTILE)
     assert world.balance(HOSTILE) == 100

@@ -84,6 +84,27 @@ def test_owner_sweeps_other_income_but_neither_deposits_nor_collateral():
     assert (world.balance(SOMEBODY), world.balance(place.vault)) == (70, 100 * COIN)
 
 
+@pytest.mark.parametrize("is_mistaken_pledge", [True, False])
+def test_smart_wallet_cannot_pay_a_vault_whose_collateral_is_coins(is_mistaken_pledge):
+    # The wallet forwards coins to the address in its call data, and ignores calls without coins.
+    world = World({HOSTILE: bytes.fromhex("34600557005b5f5f5f5f345f3560601c5af100")})
+    vault = world.deploy("kit/vault_v2", create_token(world), COINS if is_mistaken_pledge else create_token(world), SOMEBODY, 0, 1)
+    world._run(LENDER, HOSTILE, 777, vault.at)
+    assert (world.balance(HOSTILE), world.balance(vault)) == ((777, 0) if is_mistaken_pledge else (0, 777))
+
+
+def test_vault_sweeps_coins_to_a_vault_that_owns_it():
+    world = World()
+    token = create_token(world)
+    owner = world.deploy("kit/vault_v2", token, COINS, SOMEBODY, 0, 1)
+    vault = world.deploy("kit/vault_v2", token, COINS, owner, 0, 1)
+    lock = world.deploy("kit/lock", token, vault, 0, 1)
+    world.pay(LENDER, lock, 70)
+    world.must(LENDER, lock, "release", COINS)
+    world.must(LENDER, vault, "sweep", COINS, owner)
+    assert world.balance(owner) == 70
+
+
 @pytest.mark.parametrize("role", ["asset", "collateral"])
 def test_owner_cannot_sweep_deposits_or_collateral_under_a_second_address_of_the_token(role):
     second = b"\x22" * 20

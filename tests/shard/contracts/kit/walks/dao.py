@@ -6,6 +6,7 @@ from itertools import product
 
 from tests.shard.contracts.kit.walks.driver import WEALTH, PurseWalk, step
 from tests.shard.contracts.kit.walks.network import Account
+from tests.shard.contracts.kit.walks.payees import connect_twins
 from tests.shard.contracts.kit.world import compiled
 
 VOTING, DELAY = 1_000, 100
@@ -41,6 +42,8 @@ class DaoWalk(PurseWalk):
         self.courier = Account(self.network, "courier")
         dao = self.network.deploy(self.version, self.votes.at, self.fee, VOTING, DELAY, self.random.choice([0, 2_000]), *minimum, *home)
         self.twins = self.network.twins[dao.at]
+        if self.has_home:
+            connect_twins(self.courier, dao)
         return dao
 
     def pay_in(self, user, amount, shard=HOME):

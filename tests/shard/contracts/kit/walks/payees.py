@@ -12,6 +12,13 @@ from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN
 PERIOD = 100
 
 
+def connect_twins(courier, dao):
+    """Let a DAO's twins accept income. Its home is shard 0."""
+    for shard in range(1, len(courier.network.worlds)):
+        courier.must(dao, "connect", shard, value=10**16)
+    courier.network.deliver_all()
+
+
 class AccountPayee:
     name, rounding = "an account", 0
     kind = Account
@@ -96,6 +103,10 @@ class DaoPayee(ContractPayee):
     """A DAO with one member. If its income is a token, that is also its voting token."""
 
     name = "a DAO"
+
+    def __init__(self, network, asset, token):
+        super().__init__(network, asset, token)
+        connect_twins(self.courier, self.twins[0])
 
     def deployment(self):
         self.courier = Account(self.network, "DAO's courier")

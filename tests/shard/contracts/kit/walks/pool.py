@@ -9,6 +9,7 @@ from math import ceil, isqrt
 
 from tests.shard.contracts.kit.walks.assets import TOKENS
 from tests.shard.contracts.kit.walks.driver import PurseWalk, step
+from tests.shard.contracts.kit.walks.network import Remote
 
 LOCKED_SHARES = 1_000
 
@@ -35,7 +36,8 @@ class PoolWalk(PurseWalk):
         amount, tokens, supply = self.amount(self.money), self.amount(self.asset), self.shares.total()
         if supply and self.random.random() < 0.8:
             tokens = min(amount * self.reserves[self.asset] // self.reserves[self.money] + 1, 10**4 * self.asset.unit)
-        if not user.call(self.contract, "add", amount, tokens, 0, user.address, value=self.money.value(amount)):
+        attached = self.money.value(amount)
+        if not user.call(self.contract, "add", amount, tokens, 0, user.address, value=attached):
             return False
         if supply:
             made = min(amount * supply // self.reserves[self.money], tokens * supply // self.reserves[self.asset])
@@ -43,6 +45,9 @@ class PoolWalk(PurseWalk):
             amount, tokens = (ceil(Fraction(made * self.reserves[asset], supply)) for asset in (self.money, self.asset))
         else:
             self.shares.update({None: LOCKED_SHARES, user: isqrt(amount * tokens) - LOCKED_SHARES})
+        if isinstance(user, Remote):
+            # The excess joins the message's refund.
+            user.outside += attached - self.money.value(amount)
         for side, (asset, used) in enumerate({self.money: amount, self.asset: tokens}.items()):
             self.pay_in(user, asset, used)
             assert self.contract.ask("reserves", side) <= self.reserves[asset], "the pool kept the excess of a deposit"
