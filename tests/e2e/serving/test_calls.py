@@ -108,7 +108,7 @@ def check_delivery(cluster: NodeCluster, message: Any, name: str, to: str, word:
         "value": "0x0",
         "input": "0x" + word.hex(),
         "gas": hex(GAS),
-        "nonce": hex(2**52 + message.nonce),
+        "nonce": hex(2**30 + message.nonce),
         "channelPosition": hex(message.nonce),
         "chainId": hex(735_701),
         "v": hex(35 + 2 * 735_701),

@@ -51,7 +51,7 @@ def _place(session: Session) -> None:
 def _develop(session: Session) -> None:
     artifact = str(example("moving/shop"))
     shop = session.show("deploy", artifact, *SENDER, "--allow-loss")["address"]
-    session.show("deploy, on one shard", str(example("callback/orders")), *SENDER, "--shard", "1")
+    session.show("deploy, on one shard", str(example("callback/orders")), *SENDER, "--shard", "1", "--allow-loss")
     contract = ("--to", shop, "--abi", artifact)
     session.show("call", *contract, "sales", "1")
     session.show("call, with data", "--to", shop, "--data", calldata("answers()"))

@@ -50,13 +50,9 @@ export async function send(adapter, to, text, { gas = JOB_GAS, value = 0n, ...op
 export const interoperable = (chainId, address) => concat(["0x0001000003", sized(chainId, 3), "0x14", address]);
 export const count = (recorder, text) => recorder.read.count([keccak256(stringToHex(text))]);
 
-/** Deliver a held call at a base fee that its fee cannot pay. Restore the base fee afterwards. */
+/** Deliver a held call without running it. */
 export async function skipNextDelivery(net) {
-  const { baseFeePerGas } = await net.shards[1].getBlock();
-  await net.shards[1].setNextBlockBaseFeePerGas({ baseFeePerGas: 10n ** 13n });
-  await net.deliverMessage(0, 1);
-  await net.shards[1].setNextBlockBaseFeePerGas({ baseFeePerGas });
-  await net.shards[1].request({ method: "evm_mine" });
+  await net.failMessage(0, 1, "skip");
 }
 
 /** Deploy an OApp of account 0 on both shards, and make its instances peers. */
