@@ -13,6 +13,7 @@ export const LEGS_MAX = 30;
 const ANCESTORS_MAX = 8, ATTEMPTS_MAX = 8, TRACES_CACHED_MAX = 2 * LEGS_MAX, TRANSACTIONS_CACHED_MAX = 500;
 const TRACE = { tracer: "callTracer", tracerConfig: { withLog: true } };
 const BUSY = -32005;
+const NOT_RUN = /^(call|callback) not run:/;
 const traces = cached(TRACES_CACHED_MAX), transactions = cached(TRANSACTIONS_CACHED_MAX);
 
 /** Return a mined transaction as `{ transaction, receipt }`, or null if the node does not have it. */
@@ -26,6 +27,13 @@ const traceOf = (rpc, shard, hash) => traces(`${shard} ${hash}`, () => rpc.shard
   if (!(error instanceof CallRefused)) throw error;
   return error.code === BUSY && error.message.startsWith("busy") ? null : { refusal: error.message };
 }));
+
+/** The trace of a skipped message lists all possible causes. Return it with the actual one, from the message's status. */
+async function withSkipCause(rpc, hash, trace) {
+  if (!NOT_RUN.test(trace?.error ?? "")) return trace;
+  const [progress] = await messageStatuses(rpc, [{ id: hash }]);
+  return { ...trace, error: progress?.delivery?.error || trace.error };
+}
 
 /** Return the transactions that led to the given one, oldest first and ending with it. */
 async function ancestry({ rpc, network }, shard, hash) {
@@ -81,7 +89,7 @@ export async function relatedTransactions(app, shard, hash, isFull) {
     const mined = leg.shard < network.shardCount ? await minedTransaction(rpc, leg.shard, leg.hash) : null;
     if (!mined) continue;
     // One trace at a time, because a client may have only a few expensive calls running.
-    Object.assign(leg, mined, { trace: await traceOf(rpc, leg.shard, leg.hash) });
+    Object.assign(leg, mined, { trace: await withSkipCause(rpc, leg.hash, await traceOf(rpc, leg.shard, leg.hash)) });
     leg.jobs = await jobsOf(rpc, leg, isNew);
     const only = path.find((one) => one.hash === leg.hash)?.next, sent = await sentLegs(rpc, leg);
     leg.sent = sent;

@@ -10,6 +10,7 @@ from shard.deliveries import delivered_call
 from shard.engine.interface import Meter, TransactionOutcome
 from shard.engine.reference import calls, messages
 from shard.engine.reference.block import ReferenceBlock
+from shard.engine.reference.delivery import NO_CODE
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer, NoopTracer
@@ -94,10 +95,13 @@ def _traced_transaction(state: TracedState, transaction: Transaction, outcome: T
 
 def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters) -> TracedTransaction:
     value, data, gas = delivered_call(receipt, parameters)
+    what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
     error = "" if outcome.note is None else outcome.note.error
-    if error.startswith("not run"):
-        what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
-        error = f"{what} {error}"
+    if error == NO_CODE:
+        error = f"{what} {NO_CODE}"
+    elif error.startswith("not run"):
+        # The traces of stored blocks must not change, so these share one text.
+        error = f"{what} not run: its fee is too low for its gas, or its kind cannot be executed"
     return TracedTransaction(
         sender=outcome.sender,
         to=outcome.to,
