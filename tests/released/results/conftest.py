@@ -13,5 +13,5 @@ def transcript(tmp_path_factory: pytest.TempPathFactory) -> methods.Transcript:
 @pytest.fixture(scope="session")
 def node_transcript(tmp_path_factory: pytest.TempPathFactory) -> methods.Transcript:
     """The responses of today's real node to the second story. Only tests of the release suite may use it."""
-    with running(tmp_path_factory.mktemp("story") / "network", 1, "--block-time", "0.25") as network:
+    with running(tmp_path_factory.mktemp("story") / "network", 1, "--block-time", "0.25", "--rules", "3") as network:
         return methods.run(network)
