@@ -80,6 +80,10 @@ class SplitPayee(ContractPayee):
         return "split", [heir.address for heir in self.heirs], [2, 1], 0, FIRST_CHAIN
 
     def pass_on(self, assets):
+        for twin, asset in product(self.twins[1:], assets):
+            if asset.is_coins:
+                self.heir.call(twin, "sendHome", asset.at)
+        self.network.deliver_all()
         for twin, heir, asset in product(self.twins, self.heirs, assets):
             heir.call(twin, "withdraw", heir.address, asset.at, heir.wallet)
 
