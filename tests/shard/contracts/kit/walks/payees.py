@@ -80,9 +80,11 @@ class SplitPayee(ContractPayee):
         return "split", [heir.address for heir in self.heirs], [2, 1], 0, FIRST_CHAIN
 
     def pass_on(self, assets):
-        for twin, asset in product(self.twins[1:], assets):
-            if asset.is_coins:
-                self.heir.call(twin, "sendHome", asset.at)
+        # Coins go first, so that the refund of a token's fee stays behind, and does not count as income.
+        courier = Account(self.network, "split's courier")
+        for twin, asset in product(self.twins[1:], sorted(assets, key=lambda asset: not asset.is_coins)):
+            fee = asset.contracts[1].ask("quoteTo", 0) if asset.name == "cross-shard token" else 0
+            courier.call(twin, "sendHome", asset.at, value=fee)
         self.network.deliver_all()
         for twin, heir, asset in product(self.twins, self.heirs, assets):
             heir.call(twin, "withdraw", heir.address, asset.at, heir.wallet)
