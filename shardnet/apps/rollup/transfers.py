@@ -71,9 +71,14 @@ def shares_history(settlement: Settlement, sequencer: Client) -> bool:
     return block is not None and block.hash == "0x" + newest.last.hash.hex()
 
 
+def rollup_client(sequencer: Client) -> ShardClient:
+    """Return a client of the rollup's chain at its sequencer."""
+    return ShardClient(sequencer, ROLLUP)
+
+
 def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str, amount: int) -> Iterator[Step]:
     """Withdraw `amount` wei through the sequencer, and yield progress reports until the rollup's contract has paid out."""
-    rollup = ShardClient(sequencer, ROLLUP)
+    rollup = rollup_client(sequencer)
     hash = ""
     request = TransactionRequest(
         key=key,
