@@ -4,12 +4,15 @@ from dataclasses import replace
 
 import pytest
 
+from primitives.economy import COIN, STAKING
 from primitives.receipts import ReceiptKind, alias_of
 from shard import system
+from shard.contracts import STAKING_CONTRACT
 from shard.engine.fast.engine import FastEngine
 from shard.engine.reference.engine import ReferenceEngine
 from tests.shard.engine.support import GWEI, Shard
 from tests.shard.engine.test_bad_destinations import AMOUNT, KINDS, PLAIN, REFUND_TO, SENDER, call
+from tests.shard.engine.test_staking import RETURNED, Staker
 
 ALIAS = alias_of(1, SENDER)
 GIVING_BACK, DEBTOR, TRIGGERING, REGRETTING, ASKING_ITSELF = (bytes([0xC0 + i]) * 20 for i in range(5))
@@ -29,10 +32,10 @@ def engine(request):
     return request.param
 
 
-def deliver(shard, *messages):
+def deliver(shard, *messages, first_nonce=0):
     """Return the last message's outcome, the wei that its sender gets, and the wei besides the unused fee that its refund has."""
     block = shard.begin()
-    for nonce, message in enumerate(messages):
+    for nonce, message in enumerate(messages, first_nonce):
         outcome = block.deliver(replace(message, nonce=nonce))
     result = shard.finish(block)
     shard.audit()
@@ -56,6 +59,19 @@ def test_earlier_coins_of_an_alias_go_to_its_owner_and_the_callees_change_is_ref
 @pytest.mark.parametrize("to", [TRIGGERING, ASKING_ITSELF])
 def test_payment_that_the_callee_only_triggers_goes_to_the_owner(engine, to):
     assert deliver(Shard(CODES, engine=engine, rules_version=5), call(to, ReceiptKind.CALL))[1:] == (AMOUNT, 0)
+
+
+@pytest.mark.parametrize(("rules", "owned", "refunded"), [(4, 0, COIN), (5, COIN, 0)])
+def test_stake_that_staking_pays_as_the_callee_goes_to_the_owner(engine, rules, owned, refunded):
+    def staking(method, *arguments, amount=0):
+        message = call(STAKING, ReceiptKind.CALL, STAKING_CONTRACT.encode_call(method, *arguments))
+        return replace(message, amount=amount, gas_limit=500_000, fee=500_000 * 10 * GWEI)
+
+    shard = Staker(rules, engine=engine)
+    assert deliver(shard, staking("delegate", 7, amount=COIN))[0].status == 1
+    shard.settle()
+    shard.settle((RETURNED, 1, 7, COIN), wei=COIN)
+    assert deliver(shard, staking("settle", 1, 7, ALIAS), first_nonce=1)[1:] == (owned, refunded)
 
 
 @pytest.mark.parametrize("kind", KINDS)

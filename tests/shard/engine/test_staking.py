@@ -21,8 +21,8 @@ MINTED, RETURNED, RELEASED = range(1, 4)
 class Staker(Shard):
     """A shard whose beacon chain is simulated by the test."""
 
-    def __init__(self, **parameters):
-        super().__init__(rules_version=2, **parameters)
+    def __init__(self, rules_version=2, **parameters):
+        super().__init__(rules_version=rules_version, **parameters)
         self.settlements = self.taken = 0
 
     def call(self, method, *arguments, value=0, i=0):
