@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from typing import NamedTuple
 
 import click
 
@@ -39,30 +40,35 @@ Chain = tuple[str, ShardClient]
 allow_loss_option = click.option("--allow-loss", is_flag=True, help="Skip the checks of the recipient, although funds may then be lost.")
 
 
+class _Account(NamedTuple):
+    code: str
+    """The code in hexadecimal."""
+    is_unused: bool
+    """True if the address has neither code nor a transaction of its own, so nothing shows that anybody can spend from it."""
+
+
 def checked_request(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:
     """Return the request to send: a cross-shard transfer to a contract becomes a call. Raise UserError if the recipient is unsafe."""
-    is_local = request.shard == request.to_shard
     check_shards(client, {"--shard": request.shard, "--to-shard": request.to_shard})
-    if is_local and not request.data:
-        require_no_contract_elsewhere(client, request.to, request.shard)
-        return request
-    code = _read_code(client, request.to, request.to_shard)
+    recipient = _read_account(client, request.to, request.to_shard)
     if request.data:
-        _require_code(client, request.to, request.to_shard, code)
-    elif code == "0x":
-        require_no_contract_elsewhere(client, request.to, request.to_shard)
-    elif request.call is None and _is_contract(code):
+        _require_code(client, request.to, request.to_shard, recipient.code)
+    elif recipient.is_unused:
+        _search_other_shards(client, request.to, request.to_shard)
+    elif request.shard != request.to_shard and request.call is None and _is_contract(recipient.code):
         return _as_call(client, request, abis)
     return request
 
 
-def _read_code(client: Client, address: str, shard: int) -> str:
-    """Return an address's code in hexadecimal. A deployment that is still in the mempool counts."""
+def _read_account(client: Client, address: str, shard: int) -> _Account:
+    """Read an account on a shard. A deployment that is still in the mempool counts."""
     try:
-        return str(ShardClient(client, shard).call("eth_getCode", address, "pending"))
+        code, nonce = ShardClient(client, shard).batch([(method, (address, "pending")) for method in _ACCOUNT_METHODS])
     except CallRefused as error:
         problem = f"cannot check the recipient on shard {shard}, nothing was sent ({error.message})"
         raise UserError(f"{problem}: try again or use another node, {_OVERRIDE}") from error
+    # An address without code that has sent a transaction has a key.
+    return _Account(code, is_unused=code == "0x" and int(nonce, 16) == 0)
 
 
 def _is_contract(code: str) -> bool:
@@ -72,23 +78,24 @@ def _is_contract(code: str) -> bool:
 def _require_code(client: Client, address: str, shard: int, code: str) -> None:
     """Raise UserError if a call to `address`, which has `code`, would run nothing."""
     if code.startswith(_DELEGATION_PREFIX):
-        code = _read_code(client, "0x" + code.removeprefix(_DELEGATION_PREFIX), shard)
+        code = _read_account(client, "0x" + code.removeprefix(_DELEGATION_PREFIX), shard).code
     if code == "0x" and not is_precompile(address):
         problem = f"{with_checksum(address)} has no code on shard {shard}, so the call would run nothing"
         raise UserError(f"{problem}, nothing was sent: check the address and the shard, {_OVERRIDE}")
 
 
 def require_no_contract_elsewhere(client: Client, address: str, shard: int) -> None:
-    """Raise UserError if `address` has no code on `shard`, but is a contract on another one. Ignore shards that the node cannot read."""
-    with suppress(CallRefused):
-        code, nonce = ShardClient(client, shard).batch([(method, (address, "pending")) for method in _ACCOUNT_METHODS])
-        # An address without code that has sent a transaction has a key.
-        if code != "0x" or int(nonce, 16):
-            return
-        for other in range(get_shard_count(client)):
-            with suppress(CallRefused):
-                if other != shard and _is_contract(ShardClient(client, other).call("eth_getCode", address, "pending")):
-                    raise _missing_contract(address, f"shard {other}", f"shard {shard}")
+    """Raise UserError if `address` has no code on `shard`, but is a contract on another one."""
+    if _read_account(client, address, shard).is_unused:
+        _search_other_shards(client, address, shard)
+
+
+def _search_other_shards(client: Client, address: str, shard: int) -> None:
+    """Raise UserError if `address` is a contract on any shard but `shard`. A shard that is down must not stop payments on the others."""
+    for other in range(get_shard_count(client)):
+        with suppress(CallRefused):
+            if other != shard and _is_contract(ShardClient(client, other).call("eth_getCode", address, "pending")):
+                raise _missing_contract(address, f"shard {other}", f"shard {shard}")
 
 
 def require_no_contract_left_behind(address: str, source: Chain, destination: Chain) -> None:

@@ -73,14 +73,20 @@ async function gasOf(rpc, transfer) {
   return { gas, cost: OFFER_FACTOR * gas * BigInt(price) };
 }
 
-/** Return whether a cross-shard transfer goes to a contract. Throw `Invalid` if that contract exists only on the source. */
-async function isForContract(rpc, shard, toShard, to) {
-  const codes = await Promise.all([shard, toShard].map((each) => rpc.shard(each, "eth_getCode", to, "latest")));
-  const [isContractHere, isContractThere] = codes.map((code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX));
-  if (isContractHere && !isContractThere) {
-    throw new Invalid("recipient", `The recipient is a contract on shard ${shard}, but not on shard ${toShard}, so deploy it there first.`);
+const isContract = (code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX);
+
+/** Return whether a transfer goes to a contract. Throw `Invalid` if the recipient is a contract only on other shards. */
+async function isForContract({ rpc, network }, toShard, to) {
+  const code = await rpc.shard(toShard, "eth_getCode", to, "latest");
+  if (code !== "0x") return isContract(code);
+  // A shard that is down must not stop payments on the others.
+  const codeOn = (each) => (each === toShard ? code : rpc.shard(each, "eth_getCode", to, "latest").catch(() => "0x"));
+  const codes = await Promise.all(Array.from({ length: network.shardCount }, (_, each) => codeOn(each)));
+  const found = codes.findIndex(isContract);
+  if (found >= 0) {
+    throw new Invalid("recipient", `The recipient is a contract on shard ${found}, but not on shard ${toShard}, so deploy it there first.`);
   }
-  return isContractThere;
+  return false;
 }
 
 /** Throw `Invalid` if a simulation shows that a contract rejects its coins. A node that lacks one of the shards cannot tell. */
@@ -109,12 +115,13 @@ function lackOfCoins({ network }, shard, balance, field) {
 }
 
 /** Return the parts of a transfer that do not depend on its amount, with the sender's `balance` in wei and the units that it `holds`. */
-async function prepare({ rpc }, { shard, toShard, from, tokenText, recipientText }) {
+async function prepare(app, { shard, toShard, from, tokenText, recipientText }) {
+  const { rpc } = app;
   const token = tokenText === null ? null : await tokenOf(rpc, shard, tokenText);
   const to = recipientOf(recipientText, from, token?.address);
   const balance = BigInt(await rpc.shard(shard, "eth_getBalance", from, "latest"));
   const holds = token ? ((await readNumber(rpc, shard, token.address, "balanceOf(address)", from)) ?? 0n) : balance;
-  const paysContract = shard !== toShard && (await isForContract(rpc, shard, toShard, to)) && !token;
+  const paysContract = to !== from && (await isForContract(app, toShard, to)) && shard !== toShard && !token;
   return { shard, toShard, from, to, token, paysContract, balance, holds };
 }
 

@@ -220,9 +220,12 @@ async def build_transfer(context: Context, arguments: list[object]) -> UnsignedT
         gas = min(RECEIVE_GAS, context.backend.genesis.parameters.receipt_gas_max)
         call = await build_call(context, [*arguments[:4], "0x", hex(gas), data(refund_to), None])
         return UnsignedTransfer(chain_id=call.chain_id, to=call.to, data=call.data, value=call.value, fee=call.fee)
-    if await _is_contract(context, source, to):
-        problem = f"the recipient is a contract on shard {source}, but not on shard {destination}"
-        raise invalid_params(f"invalid argument 2: {problem}: deploy it there first, or call Outbox.transfer to send anyway")
+    # Asking peers about every shard would turn one request into dozens.
+    others = [number for number, shard in context.hosted() if number == source or (shard is not None and number != destination)]
+    for other in others:
+        if await _is_contract(context, other, to):
+            problem = f"the recipient is a contract on shard {other}, but not on shard {destination}"
+            raise invalid_params(f"invalid argument 2: {problem}: deploy it there first, or call Outbox.transfer to send anyway")
     return _outbox_transaction(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount, fee=0)
 
 

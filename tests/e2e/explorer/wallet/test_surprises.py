@@ -132,6 +132,13 @@ def test_coins_that_a_contract_would_lose_are_not_sent(page: Page, network: Netw
     assert network.shards[0].rpc("eth_getTransactionCount", network.accounts[0], "pending") == "0x0"
 
 
+def test_local_transfer_to_a_contract_of_another_shard_is_not_sent(page: Page, network: Network) -> None:
+    receiver = new_account().address
+    network.shards[1].rpc("anvil_setCode", receiver, "0x00")
+    fill_form(page, "5", route=(0, 0), recipient=receiver)
+    assert "a contract on shard 1, but not on shard 0" in refusal(page)
+
+
 def test_coins_for_a_contract_on_another_shard_run_its_code(page: Page, network: Network) -> None:
     receiver = new_account().address
     network.shards[1].rpc("anvil_setCode", receiver, "0x345f55")  # It stores the value of the call.
