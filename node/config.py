@@ -13,7 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 from primitives.errors import InvalidConfig
 from primitives.settings.config_text import parse_config
 from primitives.settings.lists import split_list
-from primitives.settings.origins import ANY_ORIGIN, parse_origin
+from primitives.settings.origins import DEFAULT_ORIGINS, parse_origins
 from primitives.settings.retention import is_unlimited
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
@@ -97,14 +97,22 @@ class NodeConfig(BaseModel):
     """Permanent peers, each with `host`, `port` and `peer_id`."""
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
     """Host names accepted in a request's `Host` header, besides `localhost`, `listen_host` and IP addresses. `*` accepts any."""
-    allow_origin: Annotated[str, Field(max_length=512)] = ANY_ORIGIN
-    """Origin of web pages that may call JSON-RPC. `*` allows any, and an empty text none. The node's own explorer is always allowed."""
+    allow_origin: tuple[str, ...] = DEFAULT_ORIGINS
+    """Origins of the web pages that may call JSON-RPC. `localhost` allows all local pages, `*` any page, and an empty list none.
+
+    The node's own explorer and browser extensions are always allowed.
+    """
     unlimited_clients: Annotated[tuple[str, ...], Field(max_length=256)] = ()
     """IP addresses and networks, such as `172.16.0.0/12`, whose requests have no rate limit. All other limits still apply to them."""
     faucet: bool = True
     """Whether anybody can request coins with `dev_faucet`, and send from the public test accounts with `dev_sendTestTransaction`."""
     faucet_key: Path | None = None
     """Path of a file with the secret key from which the faucet pays. Without it, the faucet uses its public key."""
+    dev_controls: bool | None = None
+    """Whether a network of one node serves the development controls, with which any client can spend from any account.
+
+    By default, it serves them only if it has the public test accounts.
+    """
     abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
     """Files and folders with the ABIs that the explorer decodes with. Clients of the JSON-RPC and metrics ports can read the ABIs."""
     compilers: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
@@ -163,10 +171,13 @@ class NodeConfig(BaseModel):
             raise ValueError("the path is empty: name a file or folder")
         return value
 
-    @field_validator("allow_origin")
+    @field_validator("allow_origin", mode="before")
     @classmethod
-    def _as_browsers_send(cls, value: str) -> str:
-        return parse_origin(value)
+    def _as_browsers_send(cls, value: object) -> tuple[str, ...]:
+        texts = value if isinstance(value, list | tuple) else [value]
+        if not all(isinstance(text, str) for text in texts):
+            raise ValueError('must be a list of texts, such as ["https://app.example"]')
+        return parse_origins(texts)
 
     @field_validator("unlimited_clients")
     @classmethod

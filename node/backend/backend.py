@@ -37,6 +37,11 @@ from primitives.instructions import Instruction
 from primitives.receipts import Bundle, CrossShardReceipt, Summary
 from shard.views import OutgoingReceipt
 
+CONTROLS_OFF = (
+    "the development controls are off on this node, because they let any client spend from any account: "
+    "to turn them on, start it with --dev-controls, or set dev_controls = true"
+)
+
 
 class ChannelReads:
     """The daemon's implementation of `node.backend.beacon_interface.ChannelBackend`."""
@@ -163,7 +168,8 @@ class NodeBackend:
     @property
     def controls(self) -> ControlsBackend:
         require_dev_mode(self._core)
-        assert self._controls is not None, "a node that may change its network has the means"
+        if self._controls is None:
+            raise InvalidControl(ControlReason.NOT_GRANTED, CONTROLS_OFF)
         return self._controls
 
     def shard(self, shard: int) -> ShardReads | None:

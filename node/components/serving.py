@@ -18,6 +18,7 @@ from node.components.base import Base
 from node.components.chains import Intake
 from node.components.peering import Peering
 from node.controls.controls import Controls
+from node.controls.offer import offers_controls
 from node.controls.snapshot_service import SnapshotService
 from node.controls.snapshots import Snapshots
 from node.core.records import CLOCK_KEY
@@ -111,7 +112,7 @@ def create_services(
         peers=lambda: len(peering.network.peers()),
         feed=feed,
         now=base.clock,
-        controls=controls,
+        controls=controls if offers_controls(base.identity.genesis, config.dev_controls) else None,
         kept=frozenset(base.identity.shards),
         state_sync=state_sync,
         perform=base.inbox.perform_soon,

@@ -105,7 +105,7 @@ class RpcRouter:
         """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and the flags.
 
         `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
-        `shown` has the records that `remote` keeps for each chain. Without `origins`, every web page may call.
+        `shown` has the records that `remote` keeps for each chain. Without `origins`, only pages on localhost may call.
         A `faucet_key` of None turns the faucet off, and dev_sendTestTransaction with it.
         """
         call_gate = call_gate or CallGate()
@@ -113,8 +113,7 @@ class RpcRouter:
         self._observe = observe
         self._more_health = more_health
         self._hosts = HostGuard(allowed_hosts, hosts_option)
-        self._origins = origins or OriginGuard("*")
-        self._is_dev = is_dev
+        self._origins = origins or OriginGuard()
         self.explorer: Callable[[Request], Awaitable[Response]] | None = None
         """Serves the files below `EXPLORER_PATH`, on a server that has an explorer."""
         self.contract_api: ContractApi | None = None
@@ -212,7 +211,7 @@ class RpcRouter:
             self._check_host(headers)
             if self.contract_api is not None and method in ("GET", "HEAD", "POST") and (api := API_PATH.fullmatch(path)):
                 # A page can send a form without a preflight, and must not read private sources. So `*` does not allow websites here.
-                if IS_FROM_WEBSITE.get() or self._origins.is_refused_page(headers):
+                if IS_FROM_WEBSITE.get() or not self._origins.accepts(headers):
                     raise HttpError(403, _INVALID_ORIGIN)
                 dispatcher = self._dispatcher(api["endpoint"], connection)
                 self._check_in_flight(has_room, connection.quota is None)
@@ -220,8 +219,8 @@ class RpcRouter:
                 with self._holding(form, connection.quota):
                     return 200, [_JSON, NO_SNIFFING, *_CORS], await self.contract_api(request, form, dispatcher, charge)
             if method == "POST" and path not in _STATUS_PATHS:
-                # Browsers cache a preflight for a day, so it may be older than the setting. `dev` relies on CORS alone, as anvil does.
-                if not self._is_dev and self._origins.is_refused_page(headers):
+                # Browsers cache a preflight for a day, so it may be older than the setting.
+                if not self._origins.accepts(headers):
                     raise HttpError(403, _INVALID_ORIGIN)
                 dispatcher = self._dispatcher(path, connection)
                 _check_type(headers)

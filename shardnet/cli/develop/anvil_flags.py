@@ -15,6 +15,7 @@ from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
 from primitives.forks import FORKS
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
+from shardnet.cli.origin_options import origin_options
 from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
@@ -129,12 +130,6 @@ def _fork(context: click.Context, option: click.Parameter, name: str | None) -> 
     return None if name is None else _FORKS[name.lower()]
 
 
-def _origin(context: click.Context, option: click.Parameter, origin: str) -> str:
-    if not re.fullmatch(r"[!-~]+", origin):
-        raise click.BadParameter(f"{origin!r} is not an origin: write one like http://localhost:3000")
-    return origin
-
-
 def dump_path(context: click.Context, option: click.Parameter, path: Path | None) -> Path | None:
     """Return the file path for an option such as `--dump-state`. As in anvil, a folder stands for the `state.json` inside it."""
     return path / "state.json" if path is not None and path.is_dir() else path
@@ -211,7 +206,6 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         metavar="SECONDS",
         help="Time between saves, besides the one at exit.",
     ),
-    click.option("--allow-origin", default="*", show_default=True, callback=_origin, help="Origin of web pages that may call JSON-RPC."),
-    click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the explorer."),
+    origin_options,
     *map(_unimplemented, (*HARMLESS, *WARNED, *REFUSED)),
 )

@@ -17,6 +17,7 @@ from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
 from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.lists import split_list
 from primitives.settings.message_limit import SendingLimit
+from primitives.settings.origins import DEFAULT_ORIGINS, NO_ORIGINS
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options, load_alloc
@@ -146,7 +147,8 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     """Build `Settings` from the command-line options, and warn about risky ones."""
     if block_time is not None and values["mines_manually"]:
         raise click.UsageError("--no-mining and --block-time contradict each other: leave one out")
-    values |= ({"gas_limit": GENESIS_GAS_LIMIT_MAX} if has_highest_gas_limit else {}) | ({"allow_origin": ""} if has_no_cors else {})
+    values |= {"gas_limit": GENESIS_GAS_LIMIT_MAX} if has_highest_gas_limit else {}
+    values["allow_origin"] = NO_ORIGINS if has_no_cors else values["allow_origin"] or DEFAULT_ORIGINS
     values |= _code_limits(values["code_bytes_max"], values.pop("has_highest_code_limit"), values["hardfork"])
     values["forks"] = parse_forks(values.pop("fork_urls"), values.pop("fork_block_number"), values["shards"])
     if values["fork_headers"] and not values["forks"]:

@@ -1,4 +1,4 @@
-"""The options with which `up` and `genesis` keep strangers out: own accounts, the faucet's switch, and the allowed origin."""
+"""The options with which `up` and `genesis` keep strangers out: own accounts, the faucet, the controls and the allowed origins."""
 
 from __future__ import annotations
 
@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from primitives.settings.origins import NO_ORIGIN, parse_origin
+from primitives.settings.origins import NO_ORIGINS
 from shardnet.cli.alloc import load_alloc
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, read_mnemonic
 from shardnet.cli.options import stacked
+from shardnet.cli.origin_options import origin_options
 from shardnet.cluster.accounts.choosing import choose_accounts
 from shardnet.cluster.accounts.public import public_warning
 from shardnet.cluster.accounts.stored import Accounts
@@ -22,15 +23,6 @@ if TYPE_CHECKING:
 
 def _mnemonic(context: click.Context, option: click.Parameter, text: str | None) -> str | None:
     return None if text is None else read_mnemonic(text)
-
-
-def _origin(context: click.Context, option: click.Parameter, text: str | None) -> str | None:
-    if text == NO_ORIGIN:
-        raise click.BadParameter("the origin is empty: write one like http://localhost:3000, or use --no-cors")
-    try:
-        return None if text is None else parse_origin(text)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from error
 
 
 access_options = stacked(
@@ -53,10 +45,15 @@ access_options = stacked(
         "--faucet/--no-faucet",
         default=None,
         show_default="on",
-        help="Let anybody request coins, and send from the public test accounts in the explorer. Saved for later runs.",
+        help="Let anybody request coins, and send from the public test accounts in the explorer.",
     ),
-    click.option("--allow-origin", callback=_origin, show_default="*", help="Origin of web pages that may call JSON-RPC. Saved too."),
-    click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the node's explorer. Saved too."),
+    click.option(
+        "--dev-controls/--no-dev-controls",
+        default=None,
+        show_default="on with the public accounts",
+        help="On a network of one node, let anybody set balances, impersonate accounts and reset the chains.",
+    ),
+    origin_options,
 )
 """Adds the options to a command. Omitted options arrive as None, and `apply_no_cors` handles the flag."""
 
@@ -77,6 +74,6 @@ def new_alloc(layout: Layout | None, path: Path | None, cap_coins: int | None, a
 
 
 def apply_no_cors(values: dict[str, Any]) -> None:
-    """Replace the flag --no-cors in a command's `values` with the origin that it stands for. As in `dev`, it overrides --allow-origin."""
+    """Replace the flag --no-cors in a command's `values` with the origins that it stands for. As in `dev`, it overrides --allow-origin."""
     if values.pop("has_no_cors"):
-        values["allow_origin"] = NO_ORIGIN
+        values["allow_origin"] = NO_ORIGINS
