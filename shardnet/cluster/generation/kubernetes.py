@@ -96,6 +96,7 @@ def _pod(node: int) -> str:
 def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
     settings = parse_config(layout.config(node).read_text())
+    del settings["allowed_hosts"]  # The container's variable has the names, because some depend on the namespace.
     key_file, validators_file = _KEY_FILES
     if "faucet_key" in settings:
         settings["faucet_key"] = f"{_KEYS}/{Layout.FAUCET_KEY}"
@@ -110,8 +111,6 @@ def _settings(layout: Layout, options: Options, node: int) -> str:
             "p2p_port": options.p2p_port,
             "metrics_port": options.metrics_port,
             "peers": [peer | {"port": options.p2p_port} for peer in settings["peers"]],
-            # Clients use host names that depend on the cluster's namespaces and ingresses.
-            "allowed_hosts": ["*"],
         }
     )
 
@@ -201,7 +200,11 @@ def _container(options: Options, image: str, key_files: Iterable[str]) -> dict[s
         "image": image,
         "imagePullPolicy": "IfNotPresent",
         "args": ["node", "--config", f"{_CONFIG}/$(POD_NAME).toml"],
-        "env": [{"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
+        "env": [
+            {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+            {"name": "POD_NAMESPACE", "valueFrom": {"fieldRef": {"fieldPath": "metadata.namespace"}}},
+            {"name": "SHARDNET_ALLOWED_HOSTS", "value": ",".join(_host_names())},
+        ],
         "ports": [{"name": name, "containerPort": port} for name, port in _ports(options).items()],
         "resources": {"requests": _requests(options)},
         # Not /health: a restart fixes none of its problems, and would take more nodes away from stalled chains.
@@ -211,6 +214,15 @@ def _container(options: Options, image: str, key_files: Iterable[str]) -> dict[s
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [{"name": "config", "mountPath": _CONFIG}, *own_keys, {"name": "data", "mountPath": _DATA}],
     }
+
+
+def _host_names() -> list[str]:
+    """Return the names under which clients in the cluster reach a pod, with variables that Kubernetes expands.
+
+    The form SERVICE.NAMESPACE is left out. With a namespace such as `team`, anybody could register that name for DNS rebinding.
+    """
+    suffixes = ("", ".$(POD_NAMESPACE).svc", ".$(POD_NAMESPACE).svc.cluster.local")
+    return [name + suffix for name in (f"{NAME}-rpc", NAME, f"$(POD_NAME).{NAME}") for suffix in suffixes]
 
 
 def _requests(options: Options) -> dict[str, str]:

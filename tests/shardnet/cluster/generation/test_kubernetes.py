@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ import yaml
 
 from node.config import load_config
 from node.hosting.genesis import load_genesis
+from node.rpc.transport.hosts import HostGuard
 from primitives import bls
 from primitives.errors import InvalidConfig
 from shardnet.cluster.generation import kubernetes
@@ -77,6 +79,21 @@ def test_each_pod_gets_its_own_keys_and_the_other_pods_as_peers(objects: dict[st
         assert load_genesis(config.genesis).validators[node].public_key == public_key
         assert [(peer.host, peer.port) for peer in config.peers] == [(f"shardnet-{i}.shardnet", 9000) for i in range(NODES) if i != node]
         assert (config.rpc_port, config.p2p_port, config.metrics_port, config.listen_host) == (8545, 9000, 9100, "0.0.0.0")
+
+
+def test_pod_accepts_only_its_names_in_the_cluster(objects: dict[str, dict[str, Any]], tmp_path: Path) -> None:
+    (container,) = objects["StatefulSet shardnet"]["spec"]["template"]["spec"]["containers"]
+    fields = {"metadata.name": "shardnet-1", "metadata.namespace": "team"}
+    variables: dict[str, str] = {}
+    for each in container["env"]:  # Kubernetes expands only the variables that it has already read.
+        value = each["value"] if "value" in each else fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
+        variables[each["name"]] = re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], value)
+    path = tmp_path / "node.toml"
+    path.write_text(objects["ConfigMap shardnet"]["data"]["shardnet-1.toml"])
+    guard = HostGuard(load_config(path, variables).host_names())
+    own = [b"localhost:8545", b"10.1.2.3:9100", b"shardnet-rpc:8545", b"shardnet-rpc.team.svc", b"shardnet-1.shardnet:8545"]
+    own += [b"shardnet-rpc.team.svc.cluster.local:8545", b"shardnet-1.shardnet.team.svc.cluster.local"]
+    assert [name for name in (*own, b"news.example:8545", b"shardnet-rpc.team") if guard.accepts(name)] == own
 
 
 @pytest.mark.parametrize(
