@@ -13,6 +13,7 @@ from node.rpc.declarations import dev_method
 from node.rpc.errors import invalid_params
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number
 from node.rpc.params.forms import data, parse_address, parse_data
+from primitives.errors import ControlReason, InvalidControl
 from primitives.forks import PRAGUE
 from primitives.rules import Rules
 from primitives.support.json_depth import exceeds_depth
@@ -46,8 +47,11 @@ class _State(msgspec.Struct):
 @dev_method("dev_dumpState(full?) -> string", aliases="anvil_dumpState hardhat_dumpState")
 async def dump(context: Context, arguments: list[object]) -> object:
     """Returns all accounts of the shard as compressed JSON, as anvil does."""
-    if not context.backend.genesis.parameters.developer_controls:
-        controls_of(context)  # Raises `not_granted`. An observer of a development chain has no controls either, but it serves dumps.
+    try:
+        controls_of(context)
+    except InvalidControl as error:
+        if error.reason is not ControlReason.NOT_ALONE:  # An observer of a development chain has no controls, but it serves dumps.
+            raise
     return data(await context.execute(DumpState("latest")))
 
 

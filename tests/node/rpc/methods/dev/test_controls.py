@@ -254,11 +254,11 @@ class Refusing(FakeNode):
         del value
 
 
-@pytest.mark.parametrize("is_observer", [False, True])
-async def test_observer_of_a_development_chain_serves_dump_state_but_an_ordinary_node_refuses(is_observer):
+@pytest.mark.parametrize(("is_development", "is_observer"), [(False, False), (True, False), (True, True)])
+async def test_observer_of_a_development_chain_serves_dump_state_but_an_ordinary_node_refuses(is_development, is_observer):
     node = Refusing()
     node.reason = ControlReason.NOT_ALONE if is_observer else ControlReason.NOT_GRANTED
-    parameters = node.genesis.parameters.model_copy(update={"developer_controls": is_observer})
+    parameters = node.genesis.parameters.model_copy(update={"developer_controls": is_development})
     node.genesis = node.genesis.model_copy(update={"parameters": parameters})
     body = (await Client(node=node).post({"jsonrpc": "2.0", "id": 1, "method": "dev_dumpState"})).json
     assert (body.get("result"), body.get("error", {}).get("data")) == (("0x1f8b", None) if is_observer else (None, "not_granted"))
