@@ -31,7 +31,17 @@ def parse_origins(value: str | Iterable[str]) -> tuple[str, ...]:
 
 def _parse_origin(text: str) -> str:
     origin = text.lower().removesuffix("/")
-    if text != ANY_ORIGIN and origin != LOCALHOST and not _ORIGIN.fullmatch(origin):
+    if text != ANY_ORIGIN and origin != LOCALHOST and not is_origin(origin):
         raise ValueError(f"{text!r} is not an origin: write one like https://app.example, or localhost for all local pages")
+    return without_default_port(origin)
+
+
+def is_origin(text: str) -> bool:
+    """Return whether a text is a scheme and a host in lower case, with an optional port."""
+    return _ORIGIN.fullmatch(text) is not None
+
+
+def without_default_port(origin: str) -> str:
+    """Return an origin without the default port of its scheme, which browsers omit."""
     scheme = origin.partition("://")[0]
     return origin.removesuffix(_DEFAULT_PORTS.get(scheme, ""))

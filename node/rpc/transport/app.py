@@ -64,7 +64,6 @@ _JSON: Header = (b"content-type", b"application/json")
 _TEXT: Header = (b"content-type", b"text/plain; charset=utf-8")
 _TYPES = frozenset({b"application/json", b"application/json-rpc", b"application/jsonrequest"})
 _SHARD_PATH = re.compile(r"/shard/[0-9]+/?", re.ASCII)
-_INVALID_ORIGIN = "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin"
 _STATUS_PATHS = ("/health", "/ready")
 NO_CONTENT = 204
 NOT_MODIFIED = 304
@@ -209,19 +208,20 @@ class RpcRouter:
             else:
                 charge = self.admit(connection.quota)
             self._check_host(headers)
+            # CORS headers are not enough: browsers cache a preflight for a day, so it may be older than the setting.
+            # The explorer's files are exempt, so that it can show the error behind a proxy that changes the host.
+            if method not in ("GET", "HEAD") or API_PATH.fullmatch(path):
+                self._origins.check(headers)
             if self.contract_api is not None and method in ("GET", "HEAD", "POST") and (api := API_PATH.fullmatch(path)):
                 # A page can send a form without a preflight, and must not read private sources. So `*` does not allow websites here.
-                if IS_FROM_WEBSITE.get() or not self._origins.accepts(headers):
-                    raise HttpError(403, _INVALID_ORIGIN)
+                if IS_FROM_WEBSITE.get():
+                    raise self._origins.refuse(headers[b"origin"])
                 dispatcher = self._dispatcher(api["endpoint"], connection)
                 self._check_in_flight(has_room, connection.quota is None)
                 form = await self._read(body, connection.quota)
                 with self._holding(form, connection.quota):
                     return 200, [_JSON, NO_SNIFFING, *_CORS], await self.contract_api(request, form, dispatcher, charge)
             if method == "POST" and path not in _STATUS_PATHS:
-                # Browsers cache a preflight for a day, so it may be older than the setting.
-                if not self._origins.accepts(headers):
-                    raise HttpError(403, _INVALID_ORIGIN)
                 dispatcher = self._dispatcher(path, connection)
                 _check_type(headers)
                 self._check_in_flight(has_room, connection.quota is None)
@@ -288,8 +288,7 @@ class RpcRouter:
         """Return the dispatcher for a WebSocket handshake. Raise `HttpError` if its host, origin or path is rejected."""
         self._check_host(headers)
         # Browsers apply no CORS to WebSocket. Other clients send no origin, or the server's own address.
-        if not self._origins.accepts(headers):
-            raise HttpError(403, _INVALID_ORIGIN)
+        self._origins.check(headers)
         USER_AGENT.set(headers.get(b"user-agent", b""))
         IS_FROM_WEBSITE.set(self._origins.is_website(headers))
         return self._dispatcher(path, connection)

@@ -51,6 +51,13 @@ def test_own_contract_is_deployed_and_decoded_without_a_restart(containers: Cont
     wait_for("ABI in the explorer", lambda: b"ownCount" in containers.fetch(ABIS))
 
 
+def test_explorer_and_local_pages_may_call_but_other_websites_may_not(containers: Containers) -> None:
+    body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"})
+    curl = f"curl -s --noproxy '*' -o /dev/null -w '%{{http_code}}' {RPC}/shard/0 -H 'Content-Type: application/json' -d '{body}'"
+    statuses = {RPC: "200", "http://127.0.0.1:9100": "200", "http://localhost:5173": "200", "https://news.example": "403"}
+    assert {origin: containers.shell(f"{curl} -H 'Origin: {origin}'").strip() for origin in statuses} == statuses
+
+
 def test_five_thousand_calls_through_a_published_port_all_succeed(containers: Containers) -> None:
     batch = json.dumps([{"jsonrpc": "2.0", "id": number, "method": "eth_blockNumber"} for number in range(500)]).encode()
     assert sum("result" in each for _ in range(10) for each in json.loads(containers.fetch(RPC, batch))) == 5_000

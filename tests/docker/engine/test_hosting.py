@@ -77,9 +77,16 @@ def test_explorer_links_and_websocket_work_only_under_the_secret_path(hosted: Ho
     for path in ("/", "/explorer/", "/shard/0", "/wrong/explorer/"):
         assert hosted.curl(*STATUS_ONLY, f"https://{DOMAIN}{path}") == "404"
     trust = ssl.create_default_context(cafile=hosted.root_certificate)
-    with connect(hosted.url.replace("https", "wss") + "/shard/1", sock=socket.create_connection(("127.0.0.1", 443)), ssl=trust) as stream:
+    url = hosted.url.replace("https", "wss") + "/shard/1"
+    with connect(url, sock=socket.create_connection(("127.0.0.1", 443)), ssl=trust, origin=f"https://{DOMAIN}") as stream:
         stream.send(json.dumps(CHAIN_ID))
         assert int(json.loads(stream.recv())["result"], 16) == 735701
+
+
+def test_explorer_and_local_pages_may_call_but_other_websites_may_not(hosted: Hosted) -> None:
+    call = (f"{hosted.url}/shard/0", "-H", "Content-Type: application/json", "-d", json.dumps(CHAIN_ID))
+    for origin, status in ((f"https://{DOMAIN}", "200"), ("http://localhost:5173", "200"), ("https://news.example", "403")):
+        assert hosted.curl(*STATUS_ONLY, *call, "-H", f"Origin: {origin}") == status
 
 
 def test_commands_take_the_url(hosted: Hosted) -> None:

@@ -6,7 +6,7 @@ import base64
 import itertools
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -33,7 +33,6 @@ _FLAGS = (
     "--disable-extensions",
     "--hide-scrollbars",
     "--remote-debugging-port=0",
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 )
 _RECORD_ROUTES = """window.routes = [location.href];
 addEventListener('DOMContentLoaded', () => routes.push(location.href)); // The explorer rewrites a standard link as it starts.
@@ -167,10 +166,16 @@ class Page:
 
 
 @contextmanager
-def browsing(folder: Path) -> Iterator[Page]:
-    """Yield a page in a browser with a fresh profile, and stop the browser afterwards."""
+def browsing(folder: Path, routes: Mapping[str, int] | None = None) -> Iterator[Page]:
+    """Yield a page in a browser with a fresh profile, and stop the browser afterwards.
+
+    `routes` leads addresses of the form HOST:PORT to ports of 127.0.0.1. The browser reaches no other host than its own.
+    """
     profile = folder / "profile"
-    with background("chromium", [chromium(), *_FLAGS, f"--user-data-dir={profile}", "about:blank"]) as browser:
+    rules = [f"MAP {address} 127.0.0.1:{port}" for address, port in (routes or {}).items()]
+    rules += ["MAP localhost 127.0.0.1", "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1"]
+    flags = [*_FLAGS, f"--host-resolver-rules={', '.join(rules)}"]
+    with background("chromium", [chromium(), *flags, f"--user-data-dir={profile}", "about:blank"]) as browser:
         address = wait_for("DevTools port of chromium", lambda: _address(profile))
         # Events are read only during a command. Pings would time out behind the unread ones while a test does something else.
         with connect(address, max_size=None, open_timeout=HANG_TIMEOUT_SECONDS, ping_interval=None) as connection:

@@ -25,7 +25,7 @@ DECODED = ("Tickets.buy(2)", "Tickets.sell(", "Sold(", "Tickets.onCrossShardResu
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
-    with running(tmp_path_factory.mktemp("access") / "network", make_options(nodes=1, allow_origin="", faucet=False)) as cluster:
+    with running(tmp_path_factory.mktemp("access") / "network", make_options(nodes=1, allow_origin=(), faucet=False)) as cluster:
         yield cluster
 
 

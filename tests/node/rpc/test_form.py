@@ -251,16 +251,18 @@ async def test_unknown_host_header_gets_403(host):
         assert answer.body.startswith(b"invalid host")
 
 
-async def test_cors_allows_any_origin():
+async def test_cors_allows_a_page_on_localhost():
     client = Client()
-    answer = await client.http("OPTIONS", "/shard/1", headers={b"origin": b"https://wallet.example"})
+    page = {b"origin": b"http://localhost:5173"}
+    answer = await client.http("OPTIONS", "/shard/1", headers=page)
     assert answer.status == 204
     assert b"content-length" not in answer.headers
-    assert answer.headers[b"access-control-allow-origin"] == b"*"
+    assert answer.headers[b"access-control-allow-origin"] == page[b"origin"]
     assert b"POST" in answer.headers[b"access-control-allow-methods"]
     assert answer.headers[b"access-control-allow-headers"] == b"*"
-    for served in (await client.post(envelope()), await client.http("GET", "/nowhere"), await client.http("GET", "/health")):
-        assert served.headers[b"access-control-allow-origin"] == b"*"
+    reads = [await client.http("GET", path, headers=page) for path in ("/nowhere", "/health")]
+    for served in (await client.post(envelope(), headers=page), *reads):
+        assert served.headers[b"access-control-allow-origin"] == page[b"origin"]
 
 
 @pytest.mark.parametrize(

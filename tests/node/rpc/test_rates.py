@@ -91,12 +91,12 @@ async def test_http_call_over_the_rate_gets_429_with_retry_after(monkeypatch):
         one = await peer(it)
         for _ in range(3):
             assert result(await ask(one)) == hex(735_700)
-        await one.send(request(CALL))
+        await one.send(request(CALL, extra="Origin: http://localhost:5173\r\n"))
         while b"\r\n\r\n" not in one.buffer:
             await one._more()
         head = one.buffer.partition(b"\r\n\r\n")[0].lower()
         assert b"\r\nretry-after: 4" in head
-        assert b"\r\naccess-control-allow-origin: *" in head
+        assert b"\r\naccess-control-allow-origin: http://localhost:5173" in head
         assert b"\r\nconnection: close" not in head
         sentence = refusal(await one.answer())
         assert sentence == (

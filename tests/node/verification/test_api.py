@@ -22,7 +22,7 @@ GIVEN = standard_input(LAMP)
 @pytest.fixture(scope="module")
 def dev():
     code = runtime_code(GIVEN)
-    with running("--compiler", str(SOLC)) as dev:
+    with running("--compiler", str(SOLC), "--allow-origin", "*") as dev:
         dev("anvil_setCode", ADDRESS, "0x" + code)
         yield dev
 

@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 import time
+import urllib.error
 import urllib.request
 from contextlib import closing
 from functools import partial
@@ -51,9 +52,16 @@ def latest(url: str, *fields: str) -> list[int]:
     return [int(block[field], 16) for field in fields]
 
 
-def allowed_origin(url: str) -> str | None:
-    with OPENER.open(urllib.request.Request(url, method="OPTIONS")) as response:
-        return response.headers["access-control-allow-origin"]
+def allowed_origins(url: str) -> list[str]:
+    """Return the origins, of a few, whose preflight succeeds."""
+    allowed = []
+    for origin in ("http://localhost:5173", "http://a.example", "http://b.example", "http://c.example"):
+        try:
+            with OPENER.open(urllib.request.Request(url, method="OPTIONS", headers={"Origin": origin})) as response:
+                allowed.append(response.headers["access-control-allow-origin"])
+        except urllib.error.HTTPError as refused:
+            refused.close()
+    return allowed
 
 
 def real_anvil() -> Path:
@@ -164,11 +172,11 @@ def test_fork_chain_id_and_a_gas_price_without_a_tip_are_as_in_anvil() -> None:
 @pytest.mark.real_start
 def test_shardnet_anvil_has_anvils_defaults_and_ignores_harmless_flags() -> None:
     harmless = "--steps-tracing --prune-history -vvv --gas-price 0 --order fees --code-size-limit 24576 --hardfork Latest --json -j 2"
-    with running_anvil("-a", "11", "--no-cors", *harmless.split()) as url:
+    with running_anvil("-a", "11", *harmless.split()) as url:
         assert (call(url, "eth_chainId"), len(call(url, "shard_getNetwork")["shards"])) == (hex(31337), 1)
         assert int(call(url, "eth_getBalance", FAUCET_ACCOUNT.address, "latest"), 16) == 10_000 * COIN
         call(url, "eth_sendTransaction", {"from": SENDER, "to": WHALE})  # Its output must not reach stderr.
-        assert (latest(url, "gasLimit"), allowed_origin(url)) == ([30_000_000], None)
+        assert latest(url, "gasLimit") == [30_000_000]
         call(url, "evm_setBlockGasLimit", hex(60_000_000))
         assert call(url, "anvil_mine") is None
         assert latest(url, "gasLimit") == [60_000_000]
@@ -177,8 +185,8 @@ def test_shardnet_anvil_has_anvils_defaults_and_ignores_harmless_flags() -> None
 @pytest.mark.parametrize("timestamp", [0, 4_000_000_000])
 def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: int) -> None:
     flags = "--chain-id 5 --balance 7 -a 2 --hardfork prague --gas-limit 1000000 --base-fee 3000 --no-mining --auto-impersonate"
-    with running_anvil(*flags.split(), "-m", MNEMONIC, "--timestamp", str(timestamp), "--allow-origin", "http://a.example") as url:
-        assert (call(url, "eth_chainId"), allowed_origin(url), call(url, "anvil_getAutomine")) == ("0x5", "http://a.example", False)
+    with running_anvil(*flags.split(), "-m", MNEMONIC, "--timestamp", str(timestamp)) as url:
+        assert (call(url, "eth_chainId"), call(url, "anvil_getAutomine")) == ("0x5", False)
         assert call(url, "eth_accounts")[::2] == [FIRST_OF_MNEMONIC.lower()]
         for _ in range(2):
             first = call(url, "eth_getBlockByNumber", "0x0", False)
@@ -195,13 +203,22 @@ def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: in
             call(url, "evm_mine")
 
 
-def test_websocket_refuses_a_web_page_from_another_origin() -> None:
-    with running_anvil("--allow-origin", "http://a.example") as url:
-        for origin in (None, url, "http://a.example"):
+@pytest.mark.parametrize(
+    ("flags", "allowed"),
+    [
+        ("", ["http://localhost:5173"]),
+        ("--no-cors", []),
+        ("--allow-origin http://a.example --allow-origin http://b.example", ["http://a.example", "http://b.example"]),
+    ],
+)
+def test_other_web_pages_are_rejected_and_reported(flags: str, allowed: list[str]) -> None:
+    with running_anvil(*flags.split(), warning="--allow-origin http://c.example") as url:
+        assert allowed_origins(url) == allowed
+        for origin in (None, url, *allowed):
             with connect(url.replace("http", "ws"), origin=origin, proxy=None, open_timeout=HANG_TIMEOUT_SECONDS):
                 pass
         with pytest.raises(InvalidStatus, match="403"):
-            connect(url.replace("http", "ws"), origin="http://b.example", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS).close()
+            connect(url.replace("http", "ws"), origin="http://c.example", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS).close()
 
 
 def test_base_fee_of_zero_lets_an_empty_account_send_even_after_a_full_block() -> None:

@@ -11,7 +11,7 @@ from tests.node.rpc.transport.test_server import CALL, request, result, running
 
 pytestmark = pytest.mark.network
 HEAD = b"POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
-CORS = b"access-control-allow-origin: *\r\nvary: Origin\r\naccess-control-expose-headers: Retry-After\r\n"
+CORS = b"vary: Origin\r\naccess-control-expose-headers: Retry-After\r\n"
 BODY = b'{"jsonrpc":"2.0","id":1,"result":"0xb39d4"}'
 CLOSE = b"connection: close\r\n"
 CONTINUE = b"HTTP/1.1 100 \r\n\r\n"

@@ -101,12 +101,13 @@ def test_only_local_or_allowed_origins_may_set_a_fork_url(fork, live):
             return response.read().decode()
 
     reset = body("anvil_reset", {"forking": {"jsonRpcUrl": live.url}})
-    for origin in ("https://example.com", "http://localhost.example.com", "null"):
-        for text in (reset, body("anvil_setRpcUrl", live.url)):
-            assert "may not set the fork URL" in post(fork, origin, text)
-    with connect(fork.info["shards"][0]["ws"], origin="https://example.com", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as websocket:
-        websocket.send(reset)
-        assert "may not set the fork URL" in websocket.recv(HANG_TIMEOUT_SECONDS)
+    with running("--allow-origin", "*") as wide:
+        for origin in ("https://example.com", "http://localhost.example.com", "null", "chrome-extension://wallet"):
+            for text in (reset, body("anvil_setRpcUrl", live.url)):
+                assert "may not set the fork URL" in post(wide, origin, text)
+        with connect(wide.info["shards"][0]["ws"], origin="https://example.com", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as stream:
+            stream.send(reset)
+            assert "may not set the fork URL" in stream.recv(HANG_TIMEOUT_SECONDS)
     assert live.proxy.requests == []
     assert '"result"' in post(fork, "http://localhost:3000", reset)
     with running("--allow-origin", "https://example.com") as named:

@@ -145,7 +145,7 @@ async def test_method_is_refused(make_client, code, cause):
 
 
 async def test_web_page_that_is_not_allowed_cannot_send():
-    client = client_of(fake_node(), origins=OriginGuard("https://app.example"))
+    client = client_of(fake_node(), origins=OriginGuard(["https://app.example"]))
     for origin, status in ((b"https://other.example", 403), (b"https://app.example", 200)):
         assert client.shard.submitted == []
         assert (await client.post(call(1, METHOD, TRANSFER), headers={b"origin": origin})).status == status
