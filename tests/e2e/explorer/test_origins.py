@@ -93,7 +93,8 @@ def use_explorer(page: Page, url: str) -> None:
     page.wait_text("Shard 0", "Add shard 0 to wallet")
     wait_for("a WebSocket of the explorer", lambda: page.evaluate("true") and page.sockets)
     assert call_from(page, page.sockets[0].replace("ws", "http", 1)) == [CHAIN_ID, CHAIN_ID]
-    assert page.problems == []
+    # Over plain HTTP to another machine, Chromium reports that it ignores one of the explorer's headers.
+    assert [problem for problem in page.problems if "Cross-Origin-Opener-Policy" not in problem] == []
 
 
 def test_local_page_and_explorer_work_but_a_website_is_rejected(ports: Ports, pages: dict[str, int], tmp_path: Path) -> None:
