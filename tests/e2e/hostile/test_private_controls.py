@@ -1,6 +1,7 @@
 """A real network of one node with its own accounts serves the development controls only on request."""
 
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -46,26 +47,27 @@ def test_controls_are_off_until_requested_and_their_blocks_outlast_them(tmp_path
         done = run_command(*map(str, words), "--data-dir", str(tmp_path / "network"))
         assert done.returncode == 0, done.stdout + done.stderr
 
-    def restart(*flags: object) -> closing[Client]:
-        run("stop")
-        run("start", *flags)
-        return closing(Client(options.url(0), HANG_TIMEOUT_SECONDS))
+    @contextmanager
+    def started(*flags: object) -> Iterator[Client]:
+        try:
+            run("start", *flags)
+            with closing(Client(options.url(0), HANG_TIMEOUT_SECONDS)) as client:
+                yield client
+        finally:
+            run("stop")
 
-    try:
-        with restart("--nodes", 1, "--shards", 1, "--block-time", 0.25, "--funded-accounts", tmp_path / "team.txt", *ports) as client:
-            require_no_controls(client)
-        with restart("--dev-controls") as client:
-            sent = client.call("eth_sendUnsignedTransaction", THEFT)
-            wait_for("the unsigned transfer", lambda: try_call(client, "eth_getTransactionReceipt", sent))
-            raw = client.call("eth_getRawTransactionByHash", sent)
-            client.call("anvil_setBalance", STRANGER, hex(7 * COIN))
-            client.call("evm_setAutomine", False)
-        with restart("--no-dev-controls") as client:
-            require_no_controls(client)
-            with pytest.raises(CallRefused, match="is not impersonated"):
-                client.call("eth_sendRawTransaction", raw)
-            assert client.call("debug_traceTransaction", sent, {"tracer": "callTracer"})["from"] == MEMBER
-            run("send", "--from", 0, "--to", STRANGER, "--value", 1)
-            assert balance(client, STRANGER) == 8 * COIN
-    finally:
-        run("stop")
+    with started("--nodes", 1, "--shards", 1, "--block-time", 0.25, "--funded-accounts", tmp_path / "team.txt", *ports) as client:
+        require_no_controls(client)
+    with started("--dev-controls") as client:
+        sent = client.call("eth_sendUnsignedTransaction", THEFT)
+        wait_for("the unsigned transfer", lambda: try_call(client, "eth_getTransactionReceipt", sent))
+        raw = client.call("eth_getRawTransactionByHash", sent)
+        client.call("anvil_setBalance", STRANGER, hex(7 * COIN))
+        client.call("evm_setAutomine", False)
+    with started("--no-dev-controls") as client:
+        require_no_controls(client)
+        with pytest.raises(CallRefused, match="is not impersonated"):
+            client.call("eth_sendRawTransaction", raw)
+        assert client.call("debug_traceTransaction", sent, {"tracer": "callTracer"})["from"] == MEMBER
+        run("send", "--from", 0, "--to", STRANGER, "--value", 1)
+        assert balance(client, STRANGER) == 8 * COIN

@@ -78,11 +78,8 @@ def running(*options: str, command: Sequence[str] = UNHURRIED_COMMAND, env: Mapp
 
 
 @contextmanager
-def running_anvil(*options: str, program: Path = ANVIL, warning: str | None = None) -> Iterator[str]:
-    """Run `shardnet-anvil` on a free port as a launcher does, and yield its URL. It must stop cleanly.
-
-    Its stderr must contain `warning`, or else be empty.
-    """
+def running_anvil(*options: str, program: Path = ANVIL) -> Iterator[str]:
+    """Run `shardnet-anvil` on a free port as a launcher does, and yield its URL. It must stop cleanly, with nothing on stderr."""
     with subprocess.Popen([program, "-p", "0", *options], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
             port = next((found[1] for line in process.stdout if (found := re.fullmatch(r"Listening on \S+:(\d+)\n", line))), None)
@@ -92,6 +89,4 @@ def running_anvil(*options: str, program: Path = ANVIL, warning: str | None = No
             process.terminate()
         errors = process.communicate()[1]
     # How Foundry's anvil reacts to the signal is not under test.
-    if program == ANVIL:
-        assert process.returncode == 0, errors
-        assert warning in errors if warning else errors == ""
+    assert program != ANVIL or (process.returncode, errors) == (0, "")

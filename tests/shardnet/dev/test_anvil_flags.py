@@ -211,8 +211,8 @@ def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: in
         ("--allow-origin http://a.example --allow-origin http://b.example", ["http://a.example", "http://b.example"]),
     ],
 )
-def test_other_web_pages_are_rejected_and_reported(flags: str, allowed: list[str]) -> None:
-    with running_anvil(*flags.split(), warning="--allow-origin http://c.example") as url:
+def test_other_web_pages_are_rejected(flags: str, allowed: list[str]) -> None:
+    with running_anvil(*flags.split()) as url:
         assert allowed_origins(url) == allowed
         for origin in (None, url, *allowed):
             with connect(url.replace("http", "ws"), origin=origin, proxy=None, open_timeout=HANG_TIMEOUT_SECONDS):

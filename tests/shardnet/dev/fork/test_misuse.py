@@ -101,7 +101,8 @@ def test_only_local_or_allowed_origins_may_set_a_fork_url(fork, live):
             return response.read().decode()
 
     reset = body("anvil_reset", {"forking": {"jsonRpcUrl": live.url}})
-    with running("--allow-origin", "*") as wide:
+    with running("--allow-origin", "*", "--fork-url", live.url, "--no-storage-caching") as wide:
+        live.proxy.requests.clear()
         for origin in ("https://example.com", "http://localhost.example.com", "null", "chrome-extension://wallet"):
             for text in (reset, body("anvil_setRpcUrl", live.url)):
                 assert "may not set the fork URL" in post(wide, origin, text)
