@@ -174,10 +174,9 @@ class NodeConfig(BaseModel):
     @field_validator("allow_origin", mode="before")
     @classmethod
     def _as_browsers_send(cls, value: object) -> tuple[str, ...]:
-        texts = value if isinstance(value, list | tuple) else [value]
-        if not all(isinstance(text, str) for text in texts):
-            raise ValueError('must be a list of texts, such as ["https://app.example"]')
-        return parse_origins(texts)
+        if isinstance(value, str) or (isinstance(value, list | tuple) and all(isinstance(text, str) for text in value)):
+            return parse_origins(value)
+        raise ValueError('must be a list of texts, such as ["https://app.example"]')
 
     @field_validator("unlimited_clients")
     @classmethod
