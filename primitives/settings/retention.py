@@ -45,6 +45,8 @@ def is_unlimited(keep: str) -> bool:
 
 def parse_keep(text: str) -> int:
     """Return the seconds of a duration such as `24h` or `1h30m`. Raise `ValueError` if the text is not one."""
+    if resembles_months(text):
+        raise ValueError(f"{text.strip()} could mean minutes or months: write a small m for minutes, or days, such as 180d")
     cleaned = text.strip().lower()
     if not _DURATION.fullmatch(cleaned):
         raise ValueError(f"{text[:40]!r} is not a duration: write a whole number with s, m, h, d or w, such as 24h")
@@ -66,8 +68,13 @@ def spell_keep(text: str) -> str:
 
 
 def resembles_months(text: str) -> bool:
-    """Return whether `text` is a duration with a capital M. It means minutes, but other programs use it for months."""
+    """Return whether `text` is a duration with a capital M. Earlier releases took it for minutes, so a node's file may have it."""
     return "M" in text and _DURATION.fullmatch(text.strip().lower()) is not None
+
+
+def describe_months(keep: str) -> str:
+    """Return the warning for a stored `keep` that `resembles_months`."""
+    return f"nothing is pruned, because keep {keep} could mean minutes or months: write a small m for minutes, or days, such as 180d"
 
 
 def kept_blocks(parameters: Timing) -> int:

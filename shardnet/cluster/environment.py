@@ -1,4 +1,4 @@
-"""Selects the `SHARDNET_*` variables that a local network passes on to its nodes."""
+"""The `SHARDNET_*` variables that commands take for the nodes of a local network."""
 
 from __future__ import annotations
 
@@ -9,15 +9,25 @@ from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 
 PREFIX = "SHARDNET_"
 SHARED = frozenset(each.name for each in SETTINGS if each.scope == "shared")
-"""Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
+"""Settings that can have the same value for all nodes. `start` saves their variables."""
 PER_NODE = frozenset(each.name for each in SETTINGS if each.scope == "node")
-"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
+"""Settings that differ per node. `start` ignores their variables."""
 _KNOWN = frozenset(each.name for each in SETTINGS).union(OF_OTHER_COMMANDS)
 
 
+def variable_of(name: str) -> str:
+    """Return the environment variable of a setting."""
+    return PREFIX + name.upper()
+
+
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for a node process. Of the `SHARDNET_*` variables, keep only those that all nodes can share."""
-    return {name: value for name, value in environment.items() if _setting(name) in SHARED or not name.startswith(PREFIX)}
+    """Return the environment for a node process, without any `SHARDNET_*` variable. The node gets its settings from its file."""
+    return {name: value for name, value in environment.items() if not name.startswith(PREFIX)}
+
+
+def shared_variables(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the variables of the settings that all nodes can share."""
+    return {name: value for name, value in environment.items() if name.startswith(PREFIX) and _setting(name) in SHARED}
 
 
 def explain_ignored(environment: Mapping[str, str]) -> list[str]:

@@ -22,6 +22,7 @@ from shardnet.cluster.layout import (
     is_copied,
     is_same_place,
     read_options,
+    with_saved,
 )
 
 NO_ECONOMY = "rules that have no economy"
@@ -71,17 +72,17 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
             f"--fresh would delete the keys of a multi-machine network: resume it with {start_command(layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
-    return new_options({"rules": NEWEST} | given, stored or _DEFAULTS)
+    return new_options({"rules": NEWEST} | given, stored or with_saved(layout, _DEFAULTS))
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """Return the options for restarting a network: `stored`, overridden by `given`.
 
-    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only `keep` and the
+    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only the
     `NODE_OPTIONS` may change. Fork options are ignored here; `require_same_forks` checks them.
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
-    if given.get("committees") == "auto" and (stored.was_committees_auto or _auto_committees(stored) == stored.committees):
+    if given.get("committees") == "auto" and stored.fits_auto:
         del given["committees"]
     if stored.only is not None and not is_same_place(replace(stored, **given), stored):
         raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
@@ -94,10 +95,6 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
                 f"leave {flag(name)} out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
             )
     return replace(stored, **given)
-
-
-def _auto_committees(options: Options) -> str:
-    return replace(options, committees="auto").chosen_committees
 
 
 def _shown(name: str, value: object) -> str:

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
 from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.rules import NEWEST, VERSIONS
+from primitives.rules import NEWEST
 from primitives.settings.config_text import parse_config
 from primitives.settings.message_limit import SendingLimit
-from primitives.settings.origins import ANY_ORIGIN
-from primitives.settings.retention import KEEP_ALL
+from primitives.settings.origins import DEFAULT_ORIGINS, parse_origins
+from primitives.settings.retention import KEEP_ALL, is_unlimited, resembles_months
 from primitives.settings.table import SETTINGS
 from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
@@ -24,7 +24,10 @@ from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options, limit_options
+from shardnet.cluster.genesis_options import COMMITTEES, genesis_choices, genesis_delay_ms, genesis_year
+from shardnet.cluster.genesis_options import EPOCHS_PER_YEAR as EPOCHS_PER_YEAR
 from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
+from shardnet.cluster.settings.file import read_saved, update_saved
 
 NODES_MAX = 100
 """Maximum number of nodes in a local network. Larger networks should use several machines."""
@@ -36,8 +39,6 @@ NETWORK_DELAY_MS_MIN = 100
 """Lowest `--network-delay`. Timeouts must also cover a node's own work, and the rounding of timestamps to seconds."""
 NETWORK_DELAY_MS_MAX = 2_000
 """Highest `--network-delay`. A round trip must fit into the fixed timeouts of pings (4 s) and requests (6 s)."""
-EPOCHS_PER_YEAR = 365
-"""Default of the genesis field `economy.year`. Copied, like its maximum, from `primitives.economy`, which is slow to import."""
 EPOCHS_PER_YEAR_MAX = 100_000
 GENESIS_OPTIONS = (
     "nodes",
@@ -53,14 +54,12 @@ GENESIS_OPTIONS = (
     "committees",
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
-_SAVED_SETTINGS = tuple(each.name for each in SETTINGS if each.scope == "shared" and each.lifetime in ("saved", "saved option"))
-NODE_OPTIONS = tuple(name for name in _SAVED_SETTINGS if name != "keep")
-"""Fields of `Options` that are also settings of each node, except `keep`. Files hold them only if they differ from their defaults."""
+NODE_OPTIONS = ("keep", "storage", "delivery_nonces", "allow_origin", "faucet", "dev_controls")
+"""Fields of `Options` that are also settings of each node. They are saved like the other settings, and not in `network.json`."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
-_SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", "was_committees_auto", *NODE_OPTIONS)
+_SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", "was_committees_auto")
 """Fields of `Options` that `network.json` holds only if they differ from their defaults."""
-_COMMITTEES = ("everyone", "sampled", "wide")
 _FLAGS = {each.name: each.flag for each in SETTINGS if each.flag}
 
 
@@ -105,10 +104,12 @@ class Options:
     """The format in which the nodes write new records: `full` or `compact`. A file without the setting means `full`."""
     delivery_nonces: str = "wide"
     """The nonces that JSON-RPC shows for deliveries: `wide` or `short`."""
-    allow_origin: str = ANY_ORIGIN
-    """Origin of web pages that may call JSON-RPC: `*` for any, or empty for none."""
+    allow_origin: tuple[str, ...] = DEFAULT_ORIGINS
+    """Origins of the web pages that may call JSON-RPC."""
     faucet: bool = True
     """False if the nodes' faucet is turned off."""
+    dev_controls: bool | None = None
+    """Whether a network of one node serves the development controls. If None, it does only with the public accounts."""
     only: tuple[int, ...] | None = None
     """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
@@ -118,12 +119,17 @@ class Options:
     def chosen_committees(self) -> str:
         """The genesis parameter `committees`. With `--committees auto`, it depends on the number of nodes and shards."""
         if self.committees == "auto":
-            return "sampled" if self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards else "everyone"
+            return "wide" if self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards else "everyone"
         return self.committees
 
     def resolved(self) -> Options:
         """Return these options as an existing network has them: with the committees that `auto` chooses."""
         return replace(self, committees=self.chosen_committees, was_committees_auto=True) if self.committees == "auto" else self
+
+    @property
+    def fits_auto(self) -> bool:
+        """Whether `--committees auto` may have chosen this network's committees. Earlier releases chose `sampled` in place of `wide`."""
+        return self.was_committees_auto or self.is_sampled == replace(self, committees="auto").is_sampled
 
     @property
     def is_sampled(self) -> bool:
@@ -132,7 +138,7 @@ class Options:
 
     @property
     def is_wide(self) -> bool:
-        return self.committees == "wide"
+        return self.chosen_committees == "wide"
 
     @property
     def validators(self) -> int:
@@ -194,7 +200,7 @@ class Options:
             ("chain_id_base", 1, 2**32 - 1),
         ):
             check_range(name, getattr(self, name), least, most)
-        if self.chosen_committees not in _COMMITTEES:
+        if self.chosen_committees not in COMMITTEES:
             raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
         self._check_ports()
 
@@ -228,13 +234,23 @@ def check_range(name: str, value: int, least: int, most: int) -> None:
 
 
 def changed_settings(options: Options) -> dict[str, object]:
-    """Return those of the `NODE_OPTIONS` that differ from their defaults, with their values."""
-    return {name: getattr(options, name) for name in NODE_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
+    """Return those of the `NODE_OPTIONS` that differ from their defaults, with their values as files hold them."""
+    options = replace(options, keep=KEEP_ALL) if is_unlimited(options.keep) else options
+    changed = {name: getattr(options, name) for name in NODE_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
+    return {name: list(value) if isinstance(value, tuple) else value for name, value in changed.items()}
+
+
+def node_options(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `NODE_OPTIONS` among `settings` as fields of `Options`. None stands for the default. Raise ValueError for a bad origin."""
+    values = {name: getattr(_DEFAULTS, name) if settings[name] is None else settings[name] for name in NODE_OPTIONS if name in settings}
+    if "allow_origin" in values:
+        values["allow_origin"] = parse_origins(values["allow_origin"])
+    return values
 
 
 def is_same_place(options: Options, stored: Options) -> bool:
-    """Return whether the options differ at most in `keep` and the `NODE_OPTIONS`, which each machine may choose for itself."""
-    return replace(options, **{name: getattr(stored, name) for name in _SAVED_SETTINGS}) == stored
+    """Return whether the options differ at most in the `NODE_OPTIONS`, which each machine may choose for itself."""
+    return replace(options, **{name: getattr(stored, name) for name in NODE_OPTIONS}) == stored
 
 
 def _bracketed(host: str) -> str:
@@ -353,19 +369,20 @@ def read_options(layout: Layout) -> Options | None:
     """
     if is_copied(layout):
         # The options must be reconstructed from the other files, which is slower.
-        return _with_hosts(layout, read_copied(layout))
+        return _with_hosts(layout, with_saved(layout, read_copied(layout)))
     try:
-        # A stored file may also lack the fork options and `keep`.
-        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *_SPARSE_FIELDS)}
+        # A stored file may also lack the fork options. Only that of an earlier release has `NODE_OPTIONS`.
+        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, *NODE_OPTIONS, *_SPARSE_FIELDS)}
         stored: Any = defaults | read_json(layout.network)
         if "network_delay_ms" not in stored:
-            stored["network_delay_ms"] = _genesis_delay_ms(layout)
-        stored["epochs_per_year"] = _genesis_year(layout, stored["epochs_per_year"])
+            stored["network_delay_ms"] = genesis_delay_ms(layout.genesis, _DEFAULTS.network_delay_ms)
+        stored["epochs_per_year"] = genesis_year(layout.genesis, stored["epochs_per_year"])
         if stored["rules"] is None:
             stored["rules"] = _DEFAULTS.rules  # It remains only if the genesis file is unreadable, and then no node starts.
+        stored |= node_options(stored)
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
-        return _with_hosts(layout, _with_genesis_choices(layout, options.resolved()))
+        return _with_hosts(layout, replace(with_saved(layout, options).resolved(), **genesis_choices(layout.genesis)))
     except FileNotFoundError:
         return None
     except UNUSABLE as error:
@@ -374,30 +391,11 @@ def read_options(layout: Layout) -> Options | None:
         raise StartupRefused(f"{layout.network} cannot be used ({cause}): {remedy}") from error
 
 
-def _with_genesis_choices(layout: Layout, options: Options) -> Options:
-    """Return `options` with the protocol version and the committees of the genesis file, or unchanged if that file is unreadable."""
-    with suppress(*UNUSABLE):  # the node reports a bad genesis
-        parameters = read_json(layout.genesis)["parameters"]
-        committees = parameters.get("committees", "everyone")
-        if committees in _COMMITTEES:
-            return replace(options, rules=SendingLimit.of_genesis(parameters).rules, committees=committees)
-    return options
-
-
-def _genesis_delay_ms(layout: Layout) -> int:
-    """Return the network delay in the genesis file, or the default. A stored `network.json` may lack it."""
-    with suppress(*UNUSABLE):  # the node reports a bad genesis
-        return int(read_json(layout.genesis)["parameters"]["delta_ms"])
-    return _DEFAULTS.network_delay_ms
-
-
-def _genesis_year(layout: Layout, fallback: int | None) -> int | None:
-    """Return the epochs per year in the genesis file, or None if its rules have no economy. Return `fallback` if it is unreadable."""
-    with suppress(*UNUSABLE):  # the node reports a bad genesis
-        parameters = read_json(layout.genesis)["parameters"]
-        has_economy = VERSIONS[parameters.get("rules_version", 1)].has_staking
-        return int(parameters.get("economy", {}).get("year", EPOCHS_PER_YEAR)) if has_economy else None
-    return fallback
+def with_saved(layout: Layout, options: Options) -> Options:
+    """Return `options` with the folder's saved settings. A damaged file is ignored, so that commands such as `stop` still work."""
+    with suppress(StartupRefused):
+        options = replace(options, **node_options(read_saved(layout.folder)))
+    return replace(options, keep=KEEP_ALL) if resembles_months(options.keep) else options
 
 
 def _check_types(layout: Layout, options: Options) -> None:
@@ -405,7 +403,7 @@ def _check_types(layout: Layout, options: Options) -> None:
     for name, kind in get_type_hints(Options).items():
         value = getattr(options, name)
         allowed = get_args(kind) or (kind,)
-        if name not in _DERIVED_FIELDS and type(value) not in allowed:
+        if name not in (*_DERIVED_FIELDS, "allow_origin") and type(value) not in allowed:
             expected_type = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
             raise StartupRefused(f"{name} in {layout.network} has the wrong type: replace {json.dumps(value)} with {expected_type}")
 
@@ -454,7 +452,9 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
 def write_options(layout: Layout, options: Options) -> None:
     """Store the network's resolved options in its folder, atomically."""
     options = options.resolved()
-    omitted = {*_DERIVED_FIELDS, *(name for name in _SPARSE_FIELDS if getattr(options, name) in (None, getattr(_DEFAULTS, name)))}
+    update_saved(layout.folder, dict.fromkeys(NODE_OPTIONS) | changed_settings(options))
+    unset = (name for name in _SPARSE_FIELDS if getattr(options, name) in (None, getattr(_DEFAULTS, name)))
+    omitted = {*_DERIVED_FIELDS, *NODE_OPTIONS, *unset}
     stored = {name: value for name, value in asdict(options).items() if name not in omitted}
     replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
 
@@ -473,22 +473,22 @@ def read_copied(layout: Layout) -> Options:
         parameters = genesis["parameters"]
         count = len(genesis["validators"]) // hosted
         same = ("block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base")
-        defaults = Options()
         options = Options(
             nodes=count,
             validators_per_node=hosted,
             shards=parameters["shard_count"],
-            network_delay_ms=_genesis_delay_ms(layout),
-            epochs_per_year=_genesis_year(layout, EPOCHS_PER_YEAR),
+            network_delay_ms=genesis_delay_ms(layout.genesis, _DEFAULTS.network_delay_ms),
+            epochs_per_year=genesis_year(layout.genesis, EPOCHS_PER_YEAR),
             listen_host=settings["listen_host"],
-            rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
+            rpc_port=int(settings["rpc_port"]) - _DEFAULTS.rpc_port_of(node) + _DEFAULTS.rpc_port,
             p2p_port=int(settings["p2p_port"]) - node,
             metrics_port=int(settings["metrics_port"]) - node,
             keep=str(settings.get("keep") or KEEP_ALL),
-            storage=str(settings.get("storage", defaults.storage)),
-            delivery_nonces=str(settings.get("delivery_nonces", defaults.delivery_nonces)),
-            allow_origin=str(settings.get("allow_origin", ANY_ORIGIN)),
+            storage=str(settings.get("storage", _DEFAULTS.storage)),
+            delivery_nonces=str(settings.get("delivery_nonces", _DEFAULTS.delivery_nonces)),
+            allow_origin=parse_origins(settings.get("allow_origin", DEFAULT_ORIGINS)),
             faucet=settings.get("faucet") is not False,
+            dev_controls=settings["dev_controls"] is True if "dev_controls" in settings else None,
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
             **limit_options(SendingLimit.of_genesis(parameters)),

@@ -26,6 +26,7 @@ from shard.database.locks import take_lock
 from shardnet.client.hints import own_command, start_command, stop_command
 from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
+from shardnet.cluster.generation.configs import edit_config, without_temporary
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file, require_options
 from shardnet.cluster.processes import last_lines
@@ -216,6 +217,9 @@ class Supervisor:
             poller.close()
             if forced := self._fleet.stop():
                 self._observer.note(f"{forced} node(s) did not stop in time and were killed")
+            for node in self._options.here:
+                with suppress(UserError, OSError):  # The next start removes them too.
+                    edit_config(self._layout.config(node), without_temporary)
         self._write_state("stopped")
 
     def _stop_on_signal(self, number: int, frame: FrameType | None) -> None:

@@ -271,9 +271,19 @@ def test_empty_or_invalid_setting_is_ignored_unless_it_is_strict(genesis, capsys
             assert settings_with(**{name: value}) == settings_with()
             assert (name in capsys.readouterr().err) == bool(value)
     assert settings_with(SHARDNET_LOG_LEVEL="debug").log_level == "debug"
-    assert settings_with(SHARDNET_ALLOW_ORIGIN="").allow_origin == ""
+    assert settings_with(SHARDNET_ALLOW_ORIGIN="").allow_origin == ()
     with pytest.raises(UserError, match="SHARDNET_FAUCET"):
         settings_with(SHARDNET_FAUCET="flase")
+
+
+def test_node_remembers_only_what_its_variables_close(genesis):
+    genesis()
+    settings_with(
+        SHARDNET_FAUCET="false", SHARDNET_ALLOW_ORIGIN="https://app.example", SHARDNET_UNLIMITED_CLIENTS="::1", SHARDNET_KEEP="1d"
+    )
+    assert settings_with(SHARDNET_FAUCET="true", SHARDNET_ALLOW_ORIGIN="*").faucet
+    plain = settings_with()
+    assert (plain.faucet, plain.allow_origin, plain.unlimited_clients, plain.keep) == (False, ("https://app.example",), (), None)
 
 
 def test_prune_and_restore_ignore_the_same_settings_as_a_node(genesis, capsys):
@@ -304,7 +314,7 @@ def test_full_disk_does_not_block_a_repair(genesis):
 
 
 @pytest.mark.parametrize(("value", "warns"), [("", True), ("true", True), ("False", False), ("0", False)])
-def test_faucet_warning_follows_its_variable_which_is_not_saved(genesis, value, warns):
+def test_faucet_warning_follows_its_variable(genesis, value, warns):
     output = genesis(SHARDNET_MNEMONIC=PHRASE, SHARDNET_FAUCET=value)
     assert ("turn it off with SHARDNET_FAUCET=false" in output) == ("warning" in output) == warns
     assert settings_with().faucet

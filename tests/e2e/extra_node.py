@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from shardnet.client.rpc import Client
-from shardnet.cluster.environment import node_environment
+from shardnet.cluster.environment import node_environment, shared_variables
 from shardnet.cluster.health import fetch_health
 from tests.e2e.background import Background, background
 from tests.e2e.harness import NodeCluster, command_line, make_options, try_call, wait_for
@@ -22,7 +22,7 @@ class ExtraNode:
         self.folder = folder
         self.options = make_options(1, shards=cluster.options.shards)
         self._cluster = cluster
-        self._environment = dict(environment or node_environment(os.environ))
+        self._environment = dict(environment or node_environment(os.environ) | shared_variables(os.environ))
 
     @contextmanager
     def running(self, **settings: object) -> Iterator[Background]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import http.client
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -19,6 +20,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from shardnet.cli.operate.storage_option import new_storage
 from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.cluster.environment import node_environment, shared_variables
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
@@ -81,7 +83,7 @@ class NodeCluster:
     def start(self, *nodes: int) -> None:
         watch(self._watched)
         for node in nodes or range(self.options.nodes):
-            self.processes[node] = start_node(self.layout, node)
+            self.processes[node] = start_node(self.layout, node, node_environment(os.environ) | shared_variables(os.environ))
             self.everything.append(self.processes[node])
 
     def kill(self, *nodes: int) -> None:

@@ -21,9 +21,10 @@ from shardnet.cli.compose.compilers import usable_compilers
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
 from shardnet.cli.compose.variables import FAUCET_VARIABLE, WITHHELD
 from shardnet.client.abis.files import artifact_files, read_file
-from shardnet.cluster.environment import SHARED
+from shardnet.cluster.environment import SHARED, variable_of
+from shardnet.cluster.generation.configs import read_configured
 from shardnet.cluster.layout import Layout
-from shardnet.cluster.settings.names import variable_of
+from shardnet.cluster.settings.closed import change_config, closings
 
 _ABI = "SHARDNET_ABI"
 _HOSTS = "SHARDNET_ALLOWED_HOSTS"
@@ -31,6 +32,8 @@ _STRICT = (*(variable_of(each.name) for each in SETTINGS if each.is_strict), *WI
 _LENIENT = frozenset(map(variable_of, SHARED)).difference(_STRICT)
 """Variables whose invalid values only cause a warning. Compose takes them from the shell, where they may be meant for the host."""
 _REQUIRED_SETTINGS = dict.fromkeys(REQUIRED, "unused")
+_REMEMBERED = ("faucet", "dev_controls", "allow_origin")
+"""Settings whose defaults permit something, so that a missing variable could open it."""
 
 
 def load_compose_config(config: Path | None, flags: Mapping[str, object], workspace: Path) -> NodeConfig:
@@ -47,10 +50,19 @@ def load_compose_config(config: Path | None, flags: Mapping[str, object], worksp
         return settings
     if (is_privacy_requested() or MARKER.exists()) and is_public(Layout(settings.genesis.parent)):
         raise public_network_error()
+    _remember_closed(config, settings)
     # Commands in a container reach the nodes by their service names, which the file lists.
     variables.pop(_HOSTS, None)
     hosts = dict.fromkeys((*load_config(config, variables, flags).allowed_hosts, *settings.allowed_hosts))
     return settings.model_copy(update={"allowed_hosts": tuple(hosts), "abi": (*settings.abi, *_contract_folders(workspace / "out"))})
+
+
+def _remember_closed(config: Path, settings: NodeConfig) -> None:
+    """Save in the node's file what its variables close, so that it stays closed in a container that lacks them."""
+    try:
+        change_config(config, closings(settings.model_dump(include=set(_REMEMBERED)), read_configured(config), _REMEMBERED))
+    except (UserError, OSError) as error:
+        _warn(f"the variables that close access are not saved ({error}): keep them in .env")
 
 
 def usable_environment() -> dict[str, str]:
@@ -58,8 +70,9 @@ def usable_environment() -> dict[str, str]:
     if not os.environ.get("COMPOSE_WORKSPACE"):
         return dict(os.environ)
     others = {name: text for name, text in os.environ.items() if name not in _LENIENT}
-    if others.get(FAUCET_VARIABLE) == "":  # The other strict settings accept an empty value.
-        del others[FAUCET_VARIABLE]
+    for name in (FAUCET_VARIABLE, variable_of("dev_controls")):  # The other strict settings accept an empty value.
+        if others.get(name) == "":
+            del others[name]
     return others | {name: text for name in sorted(_LENIENT) if (text := _usable_value(name))}
 
 

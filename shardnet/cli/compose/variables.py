@@ -17,7 +17,6 @@ from primitives.settings.phrases import resembles_file_name
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.warnings import FAUCET_OFF_OPTION
-from shardnet.cluster.settings.names import OF_ONE_CHAIN, variable_of
 
 FAUCET_VARIABLE = "SHARDNET_FAUCET"
 _FALSE = ("false", "f", "no", "n", "off", "0")
@@ -40,7 +39,7 @@ VARIABLES = {
     "--alloc": ALLOC_VARIABLE,
     "--cap-balances": "GENESIS_CAP_BALANCES",
 }
-WITHHELD = tuple(map(variable_of, sorted(OF_ONE_CHAIN)))
+WITHHELD = ("SHARDNET_CHECKPOINT_START", "SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
 """Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good.
 
 A checkpoint start needs the trusted root.
@@ -91,7 +90,7 @@ def _refuse_host_files() -> None:
 def translated_warnings() -> Iterator[None]:
     """Make the block's warnings name variables. Omit the warning of the faucet if its variable turns it off.
 
-    That variable is not passed as an option, which would be saved: without the variable, the faucet must be on again.
+    That variable is not passed as an option, because the nodes would get no key for the faucet, and could never turn it on.
     """
     warnings = io.StringIO()
     try:

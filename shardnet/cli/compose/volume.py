@@ -30,11 +30,10 @@ from shardnet.cli.warnings import with_usable_storage
 from shardnet.cluster.accounts.choosing import accounts_of
 from shardnet.cluster.accounts.stored import is_funded, own_accounts
 from shardnet.cluster.fork_options import RULES_MIN, read_message_limit
-from shardnet.cluster.generation.access import store_settings
-from shardnet.cluster.generation.keep import KEEP_VARIABLE
 from shardnet.cluster.generation.storage import COMPACT, FULL, STORAGE_VARIABLE, configured_compact, is_development_chain
 from shardnet.cluster.given import NO_ECONOMY
 from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, Options, flag, require_options
+from shardnet.cluster.settings.saved import save_settings
 
 NETWORK = Layout(Path("network"))
 COMPLETE = Path(".complete")
@@ -89,7 +88,7 @@ def _create(arguments: Sequence[str], is_private: bool) -> None:
 def _with_variables(line: str) -> str:
     """Return a line of the output of `shardnet genesis`, with variables in place of the options that it recommends."""
     line = re.sub(r"--storage(?: (compact|full))?", lambda found: STORAGE_VARIABLE + (f"={found[1]}" if found[1] else ""), line)
-    return name_variables(line).replace("--keep", KEEP_VARIABLE)
+    return name_variables(line).replace("--keep", "SHARDNET_KEEP")
 
 
 def _apply_to_existing(arguments: Sequence[str]) -> None:
@@ -108,7 +107,8 @@ def _apply_storage(storage: str | None) -> None:
     """Save compact storage for all nodes, or warn that it is permanent. Running nodes lock their databases, so the files decide."""
     options = require_options(NETWORK)
     if storage == COMPACT:
-        store_settings(NETWORK, with_usable_storage(replace(options, storage=COMPACT), is_development_chain(NETWORK)), ["storage"])
+        options = with_usable_storage(replace(options, storage=COMPACT), is_development_chain(NETWORK))
+        save_settings(NETWORK, options, {"storage": options.storage})
     elif storage == FULL and configured_compact(NETWORK, options):
         problem = f"{STORAGE_VARIABLE} is ignored, because compact storage is permanent"
         click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
@@ -134,6 +134,8 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
     given = given_options(values)
     if given.get("shards") == Options().shards and not os.environ.get(VARIABLES["--shards"]):
         del given["shards"]  # The Compose file spells out the default, for users who edit it.
+    if given.get("committees") == "auto" and stored.fits_auto:
+        del given["committees"]
     for name in GENESIS_OPTIONS:
         wanted = replace(stored, **{name: given.get(name, getattr(stored, name))})
         field = "chosen_committees" if name == "committees" else name

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
@@ -12,15 +11,18 @@ import click
 
 from node.faults.personas.names import PERSONA_NAMES
 from primitives.errors import StartupRefused
+from primitives.settings.table import SETTINGS
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors
-from shardnet.cli.operate.saving import Saving, plan_saving, saving_options
 from shardnet.cli.options import compilers, data_dir, delivery_nonces, given_options, network_options, stacked
-from shardnet.cluster.environment import PREFIX
+from shardnet.cluster.environment import SHARED
 from shardnet.cluster.generation.storage import STORAGE_VARIABLE
 from shardnet.cluster.given import new_options
-from shardnet.cluster.layout import Layout, how_to_start, read_hosts
+from shardnet.cluster.layout import Layout, Options, how_to_start, node_options, read_hosts
+from shardnet.cluster.settings.changes import Changes, read_changes
+
+_ONE_TIME = frozenset(each.name for each in SETTINGS if each.is_one_time)
 
 launch_options = stacked(
     network_options(),
@@ -41,7 +43,6 @@ launch_options = stacked(
     ),
     click.option(
         "--abi",
-        "abi_paths",
         multiple=True,
         type=click.Path(path_type=Path),
         metavar="PATH",
@@ -49,7 +50,19 @@ launch_options = stacked(
     ),
     compilers,
     delivery_nonces,
-    saving_options,
+    click.option(
+        "--save/--no-save",
+        default=True,
+        show_default=True,
+        help="Save the options and SHARDNET_* variables for later starts. The ports, --host and --storage are always saved.",
+    ),
+    click.option(
+        "--forget",
+        multiple=True,
+        type=click.Choice(sorted(SHARED - _ONE_TIME - {"storage"})),
+        metavar="SETTING",
+        help="Return a saved setting, such as compilers or allowed_hosts, to its default. May be repeated.",
+    ),
     click.option(
         "--fresh",
         is_flag=True,
@@ -62,12 +75,17 @@ launch_options = stacked(
 
 @dataclass(frozen=True, slots=True)
 class Launch:
-    """A user's request to create or resume a network. The settings that last for one start are in the environment."""
+    """A user's request to create or resume a network."""
 
     layout: Layout
-    saving: Saving
-    """The changes to the saved settings, and the fields of `Options` that the user gave."""
-    log_format: str | None
+    given: dict[str, Any]
+    """The fields of `Options` that the user gave, except those in `unsaved`."""
+    saved: Changes
+    """The changes to the saved settings."""
+    unsaved: Changes
+    """The changes for this start only."""
+    keep_source: str
+    """The option or variable that an error about `keep` names."""
     personas: tuple[str, ...]
     mnemonic: str | None
     funding: Path | None
@@ -79,40 +97,35 @@ class Launch:
 
 
 def parse_launch(values: dict[str, Any]) -> Launch:
-    """Return the request for the values of `launch_options`, and export its settings. Raise `UserError` if a value is invalid."""
-    log_format = values.pop("log_format")
-    _export_settings(values.pop("abi_paths"), values.pop("compilers"), log_format=log_format, engine=values.pop("engine"))
+    """Return the request for the values of `launch_options` and the variables. Raise `UserError` if a value is invalid."""
     apply_no_cors(values)
+    if values["abi"]:
+        check_abis(values["abi"])
+    values |= {name: values[name] or None for name in ("abi", "compilers")}
+    layout = Layout(values["data_dir"])
+    flags = given_options(dict(values))
+    # click has read the variable of --storage.
+    variables = {name: text for name, text in os.environ.items() if name != STORAGE_VARIABLE}
+    changes = read_changes(variables, {name: flags[name] for name in sorted(SHARED) if name in flags}, values["forget"])
+    never_saved = _ONE_TIME if values["save"] else SHARED - {"storage"}
+    saved = {name: value for name, value in changes.items() if name not in never_saved}
+    of_network = {each.name for each in fields(Options)} - SHARED
     launch = Launch(
-        layout=Layout(values.pop("data_dir")),
-        log_format=log_format,
-        personas=values.pop("personas"),
-        mnemonic=values.pop("mnemonic"),
-        funding=values.pop("funding"),
-        alloc=values.pop("alloc"),
-        cap_coins=values.pop("cap_coins"),
-        is_fresh=values.pop("fresh"),
-        is_confirmed=values.pop("yes"),
-        # The values that remain are the fields of `Options`.
-        saving=plan_saving(values.pop("save"), values.pop("forget"), given_options(values)),
+        layout=layout,
+        given={name: value for name, value in flags.items() if name in of_network} | node_options(saved),
+        saved=saved,
+        unsaved={name: value for name, value in changes.items() if name in never_saved},
+        keep_source="--keep" if "keep" in flags or "keep" not in changes else "the environment variable SHARDNET_KEEP",
+        personas=values["personas"],
+        mnemonic=values["mnemonic"],
+        funding=values["funding"],
+        alloc=values["alloc"],
+        cap_coins=values["cap_coins"],
+        is_fresh=values["fresh"],
+        is_confirmed=values["yes"],
     )
-    layout = launch.layout
-    new_options(launch.saving.given).check()
+    new_options(launch.given).check()
     if read_hosts(layout) is not None:
         # Running a validator twice gets it slashed.
         raise StartupRefused(f"the nodes in {layout.folder} are configured to run on several machines: {how_to_start(layout)}")
     return launch
-
-
-def _export_settings(abi_paths: tuple[Path, ...], compilers: tuple[Path, ...], **texts: str | None) -> None:
-    """Set the environment variables of the given options. All child processes inherit them, including a detached supervisor."""
-    os.environ.pop(STORAGE_VARIABLE, None)  # It is read as --storage, and reaches the nodes through their files.
-    os.environ.update({PREFIX + name.upper(): text for name, text in texts.items() if text is not None})
-    if abi_paths:
-        check_abis(abi_paths)
-        os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
-    if compilers:
-        from node.verification.compilers import find_compilers
-
-        find_compilers(compilers)
-        os.environ["SHARDNET_COMPILERS"] = json.dumps([str(path.absolute()) for path in compilers])

@@ -12,7 +12,6 @@ import click
 
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
-from shardnet.cli.operate.saving import describe_unsaved
 from shardnet.cli.options import as_json, data_dir, print_json, require_node, running_dev
 from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.cli.signals import until_ctrl_c
@@ -20,7 +19,6 @@ from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
 from shardnet.cluster.processes import find_nodes, network_on_port, terminate
-from shardnet.cluster.settings.last_start import read_last_start
 from shardnet.cluster.supervisor import find_supervisor
 
 STOP_TIMEOUT_SECONDS = 30.0
@@ -54,8 +52,6 @@ def down(data_dir: Path, as_json: bool) -> None:
         print_json({"was_running": was_running, "forced": forced})
     else:
         click.echo(f"stopped; {start_command(data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
-        for line in describe_unsaved(read_last_start(layout)) if was_running else ():
-            click.echo(printable(line), err=True)
         if not was_running and (other := network_on_port(options.rpc_port_of(options.here[0], 0))) is not None:
             click.echo(f"the network in {other} keeps running on the same ports: stop it with {stop_command(other)}", err=True)
 

@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from primitives.support.collector import long_lived
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.operate.project_abis import project_of
+from shardnet.cli.operate.stored_keep import without_months
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import warn_of_capital_m
+from shardnet.cluster.ignoring import hide_from_git
+
+if TYPE_CHECKING:
+    from node.config import NodeConfig
 
 
 @click.command(
@@ -75,7 +81,9 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
     else:
         settings = load_config(config, os.environ, flags)
         check_abis(settings.abi)
-    warn_of_capital_m([settings.keep])
+    if flags["keep"] is None:
+        settings = without_months(settings)
+    _hide_keys(settings, is_observer=config is None)
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
     # The launcher imports the EVM while this process imports the rest.
@@ -94,3 +102,14 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
     finally:
         if launcher is not None:
             launcher.close()
+
+
+def _hide_keys(settings: NodeConfig, *, is_observer: bool) -> None:
+    """Keep the node's keys out of Git, with those of its network if the node is part of a network's folder."""
+    folder = settings.node_key.parent
+    if not is_observer and settings.genesis.resolve().parent == folder.resolve().parent:
+        folder = settings.genesis.parent
+    with suppress(OSError):  # The node reports a folder that it cannot create.
+        if settings.genesis.exists():
+            folder.mkdir(parents=True, exist_ok=True)
+            hide_from_git(folder)

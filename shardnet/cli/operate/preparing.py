@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import sys
 from collections.abc import Mapping
@@ -22,7 +21,6 @@ from shardnet.cli.operate.storage_option import new_storage, resumed_storage
 from shardnet.cli.options import require_node
 from shardnet.cli.warnings import (
     is_exposed_here,
-    warn_of_capital_m,
     warn_of_ignored_variables,
     warn_of_low_gas_limit,
     warn_of_low_message_limit,
@@ -31,17 +29,18 @@ from shardnet.cli.warnings import (
 from shardnet.cluster.accounts.choosing import require_same_alloc, resume_accounts
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
 from shardnet.cluster.copies import require_intact_copies, take_inventories
-from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
-from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
-from shardnet.cluster.generation.configs import update_configs
-from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, other_keeps, store_keep
+from shardnet.cluster.generation.access import supply_faucet_keys
+from shardnet.cluster.generation.configs import node_folders, update_configs
+from shardnet.cluster.generation.keep import check_configured_keeps, check_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
 from shardnet.cluster.generation.storage import FULL, is_development_chain, refuse_full, restore_compact
 from shardnet.cluster.given import fresh_options, merge_options
-from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, is_same_place, read_options
+from shardnet.cluster.ignoring import hide_from_git
+from shardnet.cluster.layout import Layout, Options, changed_settings, is_same_place, node_options, read_options
 from shardnet.cluster.processes import require_free_ports
-from shardnet.cluster.settings.last_start import Start
+from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, closings
+from shardnet.cluster.settings.saved import require_saved_paths, save_settings
 from shardnet.cluster.supervisor import require_room
 from shardnet.cluster.upgrading.adopted import stored_upgrade
 
@@ -54,12 +53,11 @@ class Prepared:
     """A network whose nodes can be started."""
 
     options: Options
+    """The options of this start, including those that are not saved."""
     followers: list[int]
     """The nodes that have lost their validator keys."""
     misbehaving: Mapping[int, str]
     """The personas, by node."""
-    start: Start | None
-    """The recorded settings, or None if one is invalid."""
 
     def node_notes(self) -> list[str]:
         """Return a line for each node that will not act as an honest validator."""
@@ -70,8 +68,8 @@ class Prepared:
 def prepare(launch: Launch) -> Prepared:
     """Create or update the network's files, and print warnings. The caller must hold the folder's lock."""
     layout = launch.layout
-    saving = launch.saving
-    given = saving.given
+    given = launch.given
+    _warn(adopt_last_start(layout))
     stored = None if launch.is_fresh else read_options(layout)
     if stored is None:
         options = fresh_options(layout, given)
@@ -80,8 +78,7 @@ def prepare(launch: Launch) -> Prepared:
         require_same_forks(layout.genesis, given, partial(stored_upgrade, layout, stored))
         options = merge_options(stored, given)
         options.check_resumable()
-    _check_keep(layout, options, stored, "keep" in given)
-    saving.check(layout, options, is_new=stored is None)
+    _check_settings(launch, options, stored)
     options = new_storage(options, given, layout) if stored is None else resumed_storage(layout, options)
     accounts, allocated = _check_accounts(launch, options, stored)
     misbehaving = _check_personas(layout, options, stored, launch.personas)
@@ -92,31 +89,34 @@ def prepare(launch: Launch) -> Prepared:
     if launch.is_fresh:
         _clear(layout, launch.is_confirmed)
     require_room(layout.folder)
+    hide_from_git(layout.folder)
     _write(layout, options, stored, accounts, allocated)
-    if stored is not None and "keep" in given:
-        store_keep(layout, options)
-    _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
-    saving.store(layout, options)
-    _warn(update_configs(layout, options, misbehaving, launch.log_format))
+    # The trusted root of the deleted chains would halt the new ones.
+    save_settings(layout, options, ({"trusted_root": None} if launch.is_fresh else {}) | launch.saved)
+    options = replace(options, **node_options(launch.unsaved))
+    if accounts is not None:
+        supply_faucet_keys(layout, options, accounts)
+    _warn(update_configs(layout, options, misbehaving, launch.unsaved))
     warn_of_access(layout, options, accounts)
     warn_of_low_gas_limit(options)
     warn_of_low_message_limit(options.messages_per_block if stored is None else None)
     warn_of_ignored_variables()
-    start = saving.record(layout, options, misbehaving, is_new=stored is None)
-    return Prepared(options, followers, misbehaving, start)
+    return Prepared(options, followers, misbehaving)
 
 
-def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
-    """Raise `InvalidConfig` if `keep` (how much history to retain) is invalid. If --keep was given, unset its environment variable."""
-    if is_given:
-        os.environ.pop(KEEP_VARIABLE, None)
-    others = {} if is_given else other_keeps(None if stored is None else layout, options, os.environ)
-    if is_given or stored is None:
-        warn_of_capital_m([options.keep, *others.values()])
-        check_keep(options)
-    else:
-        warn_of_capital_m(others.values())
-    check_other_keeps(others, options)
+def _check_settings(launch: Launch, options: Options, stored: Options | None) -> None:
+    """Raise `UserError` if the nodes could not start with the settings, or if the next start would open more than this one."""
+    changes = launch.saved | launch.unsaved
+    if stored is None:
+        check_keep(options, "--keep" if "keep" in launch.unsaved else launch.keep_source)
+    if "keep" in changes:
+        check_keep(replace(options, **node_options(changes)), launch.keep_source)
+    elif stored is not None:
+        _warn(check_configured_keeps(launch.layout, options))
+    require_saved_paths(launch.layout, options, changes, is_new=stored is None)
+    is_moved = "listen_host" in launch.given and (stored or Options()).listen_host != options.listen_host
+    if is_moved and closings(launch.unsaved, changed_settings(options), launch.unsaved.keys() & set(ACCESS)):
+        raise StartupRefused("--host is always saved, so the next start would open there what this one closes: leave out --no-save")
 
 
 def _check_accounts(launch: Launch, options: Options, stored: Options | None) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:
@@ -149,16 +149,6 @@ def _check_personas(layout: Layout, options: Options, stored: Options | None, pe
     return misbehaving
 
 
-def _apply_settings(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:
-    """Save the `given` settings of the nodes, which override their environment variables. Restore missing faucet keys."""
-    for name in given:
-        os.environ.pop(PREFIX + name.upper(), None)
-    if given:
-        store_settings(layout, options, given)
-    if accounts is not None:
-        supply_faucet_keys(layout, options, accounts)
-
-
 def warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) -> None:
     """Warn about the ways in which strangers can get coins or reset the chains. `accounts` is None for the public ones."""
     is_lost = accounts is None and layout.genesis.exists() and not is_funded(layout, PUBLIC)
@@ -167,8 +157,6 @@ def warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) 
         click.echo(f"warning: {problem}: if the network has its own mnemonic, give --mnemonic once", err=True)
     if is_exposed_here(options.listen_host):
         warn_of_open_access(options, accounts is not None or is_lost)
-    if is_development_chain(layout) and allows_any_origin(layout, 0, os.environ):
-        click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
 
 def _check_and_rebuild(layout: Layout, stored: Options, given: Mapping[str, Any]) -> list[int]:
@@ -204,14 +192,14 @@ def _write(layout: Layout, options: Options, stored: Options | None, accounts: A
 def _clear(layout: Layout, yes: bool) -> None:
     """Delete the network's files after confirmation. Leave everything else alone, also the mnemonic for the next network."""
     found = [path for path in (layout.genesis, layout.network, layout.state, layout.supervisor_log) if path.exists()]
-    folders = [path for path in layout.folder.glob("node-*") if path.is_dir()]
+    folders = node_folders(layout)
     if not found and not folders:
         return
     if not yes:
         if not sys.stdin.isatty():
             raise StartupRefused(f"--fresh would delete the chains, keys and node.toml files in {layout.folder}: add --yes to confirm")
         click.confirm(f"Delete the chains, keys and node.toml files in {layout.folder}?", abort=True)
-    for folder in [*folders, *([layout.hosts] if layout.hosts.is_dir() else [])]:
+    for folder in folders:
         shutil.rmtree(folder)
     for path in found:
         path.unlink()

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 from shardnet.cli.warnings import is_exposed_here
 from shardnet.client.abis.files import build_folders
-from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import environment_of
 from shardnet.cluster.supervisor import find_supervisor
@@ -54,5 +53,5 @@ def published_folders(layout: Layout, options: Options) -> list[str]:
         return []
     from node.config import load_config  # slow to import
 
-    config = load_config(layout.config(options.here[0]), node_environment(os.environ))
+    config = load_config(layout.config(options.here[0]), {})
     return [] if project_of(config) is None else [f"{folder}/" for folder in folders]

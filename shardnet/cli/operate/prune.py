@@ -14,12 +14,12 @@ from click.core import ParameterSource
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, retention_of, spell_keep
 from primitives.support.texts import printable
+from shardnet.cli.operate.stored_keep import without_months
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.cli.other_network import require_no_network_elsewhere
-from shardnet.cli.warnings import warn_of_capital_m
 from shardnet.client.format import counted
 from shardnet.client.hints import shell_word, start_command, stop_command
-from shardnet.cluster.environment import node_environment
+from shardnet.cluster.environment import shared_variables
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.processes import find_nodes
 from shardnet.cluster.supervisor import find_supervisor, lock_folder, require_no_prune
@@ -54,7 +54,8 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
         raise click.UsageError("--config conflicts with --data-dir and --genesis: leave those two out")
     layout = Layout(data_dir) if config is None and genesis is None else None
     configs = _load_configs(layout, config, genesis, data_dir, keep)
-    warn_of_capital_m([each.keep for each in configs.values()] if keep is None else [keep])
+    if keep is None:
+        configs = {name: without_months(each) for name, each in configs.items()}
     jobs = _plan(configs, keep)
     with nullcontext() if layout is None else lock_folder(layout, is_prune=True):
         try:
@@ -92,7 +93,7 @@ def _load_configs(
         up += f" --keep {shell_word(printable(keep or '24h'))}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
-    environment = node_environment(usable_environment())
+    environment = shared_variables(usable_environment())
     return {f"node {node}": load_config(layout.config(node), environment) for node in present}
 
 

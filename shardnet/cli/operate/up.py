@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from typing import Any
 
 import click
@@ -11,10 +10,10 @@ from shardnet.cli.operate.display import TableDisplay, choose_display, describe,
 from shardnet.cli.operate.launch_options import launch_options, parse_launch
 from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.operate.preparing import Prepared, prepare
-from shardnet.cli.operate.saving import print_start
 from shardnet.cli.options import as_json, print_json
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.client.hints import stop_command
+from shardnet.cluster.generation.configs import verifying_nodes
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.year import describe_year
@@ -60,10 +59,15 @@ def _announce(layout: Layout, prepared: Prepared) -> None:
     click.echo(f"starting {describe_size(layout, options)}")
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
-    for line in (*describe_year(options), *describe_growth(options, configured_nodes(layout, options, os.environ)), *prepared.node_notes()):
+    for line in (*describe_year(options), *describe_growth(options, configured_nodes(layout, options)), *prepared.node_notes()):
         click.echo(line)
-    if prepared.start is not None:
-        print_start(prepared.start)
+    verifying = verifying_nodes(layout, options)
+    if not verifying:
+        click.echo("contract verification is off: --compiler turns it on")
+    elif len(verifying) < len(options.here):
+        click.echo(f"contract verification is on, only at node {', '.join(map(str, verifying))}")
+    else:
+        click.echo("contract verification is on")
 
 
 def _run(layout: Layout, options: Options, as_json: bool) -> None:

@@ -19,7 +19,8 @@ from primitives.settings.restore_ids import make_restore_id
 from shard.database import LevelDatabase
 from shard.database.interface import prefix_end
 from shardnet.client.files import replace_file
-from shardnet.cluster.backups import checksums, copying, folders, replacing, trial
+from shardnet.cluster.backups import access, checksums, copying, folders, replacing, trial
+from shardnet.cluster.ignoring import hide_from_git
 from shardnet.cluster.layout import Layout, read_options
 
 NEW = "new"
@@ -40,6 +41,8 @@ class Restored:
     """The new name of the folder that was there before."""
     changed_settings: list[str]
     """The configuration files that the restore has changed, each with the names of its changed settings."""
+    kept_settings: list[str]
+    """The settings that keep their present values, because those of the backup would open something."""
 
 
 def time_stamp() -> str:
@@ -66,6 +69,7 @@ def back_up(folder: Path, target: Path, warn: copying.Warn) -> int:
             folders.require_stopped(folder)
             for warning in trial.require_startable(draft.path, folder, folder, f"repair that first, or {_PLAIN_COPY}"):
                 warn(warning)
+            hide_from_git(draft.path)
             checksums.write_list(draft.path, copying.copied_files(draft.path))
             draft.keep_owners(warn)
             copying.publish(draft.path, target)
@@ -94,7 +98,6 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
     restore_id = given_id if given_id is not None and is_joining else _new_restore_id()
     if is_joining:
         replacing.require_unused(folder, restore_id)
-    settings = replacing.changed_settings(folder, backup)
     # Under an id that exists, these validators may have voted since the backup. The only node of a network has no peer to wait for.
     has_lost_votes = (is_joining or clears_conflicts) and (options is None or options.nodes > 1)
     replaced = folder.with_name(f"{folder.name}.replaced-{time_stamp()}-{secrets.token_hex(2)}") if is_occupied else None
@@ -107,6 +110,9 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
                 warn(warning)
             for warning in trial.require_startable(draft.path, backup, folder, f"repair that, or {_REMEDY}"):
                 warn(warning)
+            kept = access.keep_closed(folder, draft.path)
+            settings = replacing.changed_settings(folder, draft.path)
+            hide_from_git(draft.path)
             for data in folders.data_folders(draft.path):
                 _mark(data / STORE, backup, restore_id, has_lost_votes=has_lost_votes, clears_conflicts=clears_conflicts)
             replace_file(draft.path / replacing.ID_FILE, restore_id + "\n")
@@ -115,9 +121,10 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
                 warn(f"{folder} gets another owner: if user {owner} runs the nodes, give it back with chown -R")
             if replaced is not None:
                 folders.require_stopped(folder)
+                hide_from_git(folder)
                 folder.rename(replaced)
             copying.publish(draft.path, folder)
-    return Restored(restore_id, nodes, is_whole, replaced, settings)
+    return Restored(restore_id, nodes, is_whole, replaced, settings, kept)
 
 
 def _new_restore_id() -> str:

@@ -16,6 +16,7 @@ from primitives.support.disks import is_disk_full
 from shardnet.client.files import sync
 from shardnet.cluster.backups.checksums import LIST_FILE
 from shardnet.cluster.backups.owners import keep_owners
+from shardnet.cluster.ignoring import hide_from_git
 
 DRAFT_PREFIX = "incomplete-"
 """Start of the name of the folder in which a copy is made. Only a killed command leaves one behind."""
@@ -62,6 +63,7 @@ def draft_of(source: Path, target: Path, warn: Warn) -> Iterator[Draft]:
     outer = Path(tempfile.mkdtemp(prefix=f"{DRAFT_PREFIX}{target.name}-", dir=target.parent))
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, outer, ignore_errors=True)
+        hide_from_git(outer)
         descriptor = os.open(outer, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
         stack.callback(os.close, descriptor)
         before = _listing(source)

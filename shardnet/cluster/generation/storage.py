@@ -9,11 +9,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from primitives.errors import StartupRefused
-from primitives.settings.config_text import parse_config
 from primitives.support.json_files import UNUSABLE, read_json
-from primitives.support.texts import read_text
 from shardnet.client.hints import start_command
-from shardnet.cluster.generation.configs import edit_config
+from shardnet.cluster.generation.configs import edit_config, read_configured
 from shardnet.cluster.generation.toml_edits import set_values
 from shardnet.cluster.layout import Layout, Options
 
@@ -32,12 +30,7 @@ def is_development_chain(layout: Layout) -> bool:
 
 def configured_compact(layout: Layout, options: Options) -> list[int]:
     """Return the nodes whose configuration file selects compact storage."""
-    nodes = []
-    for node in options.here:
-        with suppress(OSError, ValueError):  # a missing file is written again, and a damaged one is reported later
-            if parse_config(read_text(layout.config(node))).get("storage") == COMPACT:
-                nodes.append(node)
-    return nodes
+    return [node for node in options.here if read_configured(layout.config(node)).get("storage") == COMPACT]
 
 
 def refuse_full(layout: Layout, compact: Sequence[int]) -> None:

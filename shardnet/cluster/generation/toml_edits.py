@@ -43,11 +43,13 @@ def remove_setting(text: str, name: str) -> str:
     return document.as_string()
 
 
-def comment_out(text: str, name: str) -> str:
-    """Return the TOML `text` with the top-level setting `name` commented out. Its value must be a string or a number."""
+def comment_out(text: str, name: str, prefix: str = "# ") -> str:
+    """Return the TOML `text` with `prefix` before each line of the top-level setting `name`."""
     document = tomlkit.parse(without_repetitions(text))
     setting: Any = document.item(name)
     # tomlkit has no way to replace a setting with a comment, but it writes the indentation before the key.
-    setting.trivia.indent += "# "
+    setting.trivia.indent = prefix + setting.trivia.indent
     written = setting.as_string()
-    return document.as_string().replace(written, written.replace("\n", "\n# "), 1)
+    text = document.as_string()
+    start = text.index(written, text.index(setting.trivia.indent))
+    return text[:start] + text[start:].replace(written, written.replace("\n", "\n" + prefix), 1)

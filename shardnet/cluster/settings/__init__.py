@@ -1,5 +1,6 @@
-"""The node settings that `up` takes for one start (docs/guide/configuration.md#saved-settings).
+"""The settings that all nodes of a folder share (docs/guide/configuration.md#saved-settings).
 
-`names` classifies and spells them, and `values` reads them. `saved` stores them with the network. `last_start` records them at each
-start, so that the next one can name those that it lacks.
+One rule applies to them: variables override the saved settings, flags override both, and the result is saved. `changes` reads the variables
+and flags. `saved` writes the result into each `node.toml`, which is the only way in which a setting reaches a node. `closed` keeps access
+closed where settings go back to older values.
 """

@@ -1,12 +1,10 @@
 """The table of settings agrees with the node's model and with the options of `up`."""
 
-from dataclasses import fields
 from typing import Any
 
 from node.config import NodeConfig
 from primitives.settings.table import REQUIRED, SETTINGS
 from shardnet.cli.operate.up import up
-from shardnet.cluster.layout import Options
 
 
 def type_of(schema: dict[str, Any]) -> str:
@@ -27,9 +25,3 @@ def test_table_has_the_names_and_types_of_the_model() -> None:
 
 def test_flags_are_options_of_up() -> None:
     assert {each.flag for each in SETTINGS if each.flag} <= {flag for option in up.params for flag in option.opts}
-
-
-def test_saved_settings_have_a_flag_and_a_field_in_the_options_of_a_network() -> None:
-    saved = [each for each in SETTINGS if each.lifetime in ("saved", "saved option")]
-    assert all(each.flag for each in saved)
-    assert {each.name for each in saved} <= {field.name for field in fields(Options)}

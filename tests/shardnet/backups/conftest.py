@@ -4,6 +4,7 @@ import pytest
 
 from shardnet.cluster.backups import actions
 from shardnet.cluster.generation.files import write_network
+from shardnet.cluster.ignoring import hide_from_git
 from shardnet.cluster.layout import Options
 from tests.shardnet.backups.support import write
 
@@ -34,5 +35,6 @@ def network(tmp_path, monkeypatch):
     """Two nodes with small stores, in the default folder."""
     monkeypatch.chdir(tmp_path)
     write_network(tmp_path / ".shardnet", Options(nodes=2, shards=1), None)
+    hide_from_git(tmp_path / ".shardnet")
     write(tmp_path / ".shardnet", b"!mark", b"backed up")
     return tmp_path / ".shardnet"

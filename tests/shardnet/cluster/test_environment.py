@@ -7,15 +7,16 @@ from pathlib import Path
 import pytest
 
 from shardnet.cli.operate.up import up
-from shardnet.cluster.environment import PER_NODE, SHARED, explain_ignored, node_environment
+from shardnet.cluster.environment import PER_NODE, SHARED, explain_ignored, node_environment, shared_variables
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import environment_of, start_node
 
 
-def test_only_shared_settings_reach_nodes_through_the_environment() -> None:
+def test_no_setting_reaches_a_node_through_the_environment() -> None:
     shared = {f"SHARDNET_{name.upper()}": "x" for name in SHARED}
     own = {f"SHARDNET_{name.upper()}": "x" for name in PER_NODE}
-    assert node_environment(shared | own | {"HOME": "/root", "SHARDNET_VYPER": "x"}) == shared | {"HOME": "/root"}
+    assert node_environment(shared | own | {"HOME": "/root", "SHARDNET_VYPER": "x"}) == {"HOME": "/root"}
+    assert shared_variables(shared | own | {"KEEP": "1h"}) == shared
     assert explain_ignored(shared | {"SHARDNET_VYPER": "x", "SHARDNET_LISTEN_HOST": "::1"}) == []
 
 

@@ -1,10 +1,11 @@
-"""The options of `up` for origins and the faucet: where they are stored, and what `up` warns of."""
+"""The options of `up` for origins and the faucet, and where they are stored."""
 
 import pytest
 
 from node.config import load_config
 from primitives.errors import InvalidConfig
 from shardnet.cluster.layout import Layout
+from shardnet.cluster.settings.file import SAVED_FILE
 from tests.shardnet.cli.operate.test_keep import start as start
 
 
@@ -15,28 +16,16 @@ def settings(layout):
 
 def test_options_persist_until_their_defaults_are_given(start, tmp_path):
     layout = Layout(tmp_path / "net")
-    assert (start("--nodes", 1, "--no-cors", "--no-faucet"), settings(layout)) == (0, ("", False))
-    assert (start("--allow-origin", "https://App.example/"), settings(layout)) == (0, ("https://app.example", False))
-    assert (start("--fresh", "--yes"), settings(layout)) == (0, ("https://app.example", False))
+    assert (start("--nodes", 1, "--no-cors", "--no-faucet"), settings(layout)) == (0, ((), False))
+    assert (start("--allow-origin", "https://App.example/"), settings(layout)) == (0, (("https://app.example",), False))
+    assert (start("--fresh", "--yes"), settings(layout)) == (0, (("https://app.example",), False))
     layout.network.unlink()
-    assert (start("--fresh", "--yes"), settings(layout)) == (0, ("https://app.example", False))
-    assert start("--allow-origin", "*", "--faucet") == 0
-    assert not any(word in path.read_text() for word in ("faucet", "origin") for path in (layout.network, layout.config(0)))
-
-
-def test_single_node_warns_only_while_any_page_can_call_it(start, tmp_path, monkeypatch, capsys):
-    def warns(*words):
-        assert start(*words) == 0
-        return "any web page that you open can reset these chains: prevent that with --no-cors" in capsys.readouterr().err
-
-    assert warns("--nodes", 1)
-    config = Layout(tmp_path / "net").config(0)
-    config.write_text('allow_origin = ""\n' + config.read_text())
-    assert not warns()
-    monkeypatch.setenv("SHARDNET_ALLOW_ORIGIN", "*")
-    assert warns()
-    assert not warns("--no-cors")
-    assert not warns("--fresh", "--yes", "--nodes", 2, "--allow-origin", "*")
+    assert (start("--fresh", "--yes"), settings(layout)) == (0, (("https://app.example",), False))
+    assert (start("--allow-origin", "*"), start(), settings(layout)) == (0, 0, (("*",), False))
+    assert start("--allow-origin", "localhost", "--faucet") == 0
+    assert not any(
+        word in path.read_text() for word in ("faucet", "origin") for path in (layout.network, layout.folder / SAVED_FILE, layout.config(0))
+    )
 
 
 @pytest.mark.parametrize("origin", ["app.example", "https://app.example/page", "http://a\r\nx: y", "/"])

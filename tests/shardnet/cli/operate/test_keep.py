@@ -1,6 +1,5 @@
 """The option --keep of `up`, `genesis` and `node`: where it is stored, and what is refused."""
 
-import os
 import shutil
 import tomllib
 
@@ -8,9 +7,9 @@ import pytest
 import yaml
 
 from node import daemon
-from shardnet.cli.develop import dev
 from shardnet.cli.operate import status, up
 from shardnet.cluster.layout import Layout
+from shardnet.cluster.settings.file import SAVED_FILE
 from tests.e2e.harness import make_options, run_command
 from tests.shardnet.cli.test_commands import run
 
@@ -80,13 +79,12 @@ def test_genesis_announces_the_disk_growth(target, tmp_path, capsys):
     assert "MB of disk per day (4 nodes, up to 170 MB each)" in capsys.readouterr().out
 
 
-def test_keep_flag_overrides_the_environment_variable(start, monkeypatch):
+def test_keep_flag_overrides_the_environment_variable(start, tmp_path, monkeypatch):
     monkeypatch.setenv("SHARDNET_KEEP", "1s")
-    assert start("--nodes", 1, "--keep", "1h") == 0
-    assert "SHARDNET_KEEP" not in os.environ
+    assert (start("--nodes", 1, "--keep", "1h"), keeps(tmp_path / "net")) == (0, ["1h"])
 
 
-@pytest.mark.parametrize("bad", ["119s", "24", "1.5h", "-1h"])
+@pytest.mark.parametrize("bad", ["119s", "24", "1.5h", "-1h", "6M"])
 def test_invalid_value_for_the_keep_flag_creates_no_network(bad, start, tmp_path, monkeypatch, capsys):
     assert start("--keep", bad) == 2
     assert run("genesis", "--out", tmp_path / "net", "--keep", bad) == 2
@@ -119,7 +117,7 @@ def test_too_short_retention_period_leaves_an_existing_network_unchanged(start, 
     assert start("--keep", "30s") == 0
 
 
-@pytest.mark.parametrize("bad", ["119s", "soon"])
+@pytest.mark.parametrize("bad", ["119s", "6M"])
 def test_node_with_an_invalid_keep_value_creates_no_files(bad, tmp_path):
     assert run("genesis", "--out", tmp_path, "--nodes", 1) == 0
     before = set(tmp_path.rglob("*"))
@@ -135,32 +133,23 @@ def test_genesis_command_writes_the_retention_setting_for_every_machine_and_pod(
     assert [tomllib.loads(data[f"shardnet-{node}.toml"])["keep"] for node in range(2)] == ["1d"] * 2
 
 
-CAPITAL_M = "warning: keep 6M means 6 minutes of history, because M stands for minutes: if you meant months, use days, such as 180d\n"
+CAPITAL_M = "warning: nothing is pruned, because keep 6M could mean minutes or months: write a small m for minutes, or days, such as 180d\n"
 
 
-def test_up_warns_once_of_a_capital_m_wherever_the_value_in_force_comes_from(start, tmp_path, monkeypatch, capsys):
-    def warning(*words):
-        assert start(*words) == 0
-        return capsys.readouterr().err
-
-    assert (warning("--nodes", 2, "--keep", "6M"), keeps(tmp_path / "net")) == (CAPITAL_M, ["6M"] * 2)
-    assert warning() == warning("--json") == warning("--fresh", "--yes") == CAPITAL_M
-    assert warning("--keep", "6m") == warning() == ""
-    monkeypatch.setenv("SHARDNET_KEEP", "6M")
-    assert warning() == CAPITAL_M
-    assert warning("--keep", "1H") == ""
-
-
-def test_genesis_node_and_dev_warn_of_a_capital_m(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(daemon, "run", lambda *arguments: None)
-    monkeypatch.setattr(dev, "serve", lambda *arguments: None)
-    node = ("node", "--config", Layout(tmp_path).config(0), "--executor", "inline")
-    for words in (("genesis", "--out", tmp_path, "--nodes", 2, "--keep", "6M"), node, ("dev", "--keep", "6M")):
-        assert (run(*words), capsys.readouterr().err) == (0, CAPITAL_M)
-    assert (run(*node, "--keep", "180d"), capsys.readouterr().err) == (0, "")
+def test_folder_that_has_saved_a_capital_m_opens_without_pruning_and_says_so(start, tmp_path, monkeypatch, capsys):
+    layout = Layout(tmp_path / "net")
+    assert start("--nodes", 2, "--keep", "6m") == 0
+    for path in (layout.folder / SAVED_FILE, layout.config(0), layout.config(1)):
+        path.write_text(path.read_text().replace('"6m"', '"6M"'))
+    assert (start(), capsys.readouterr().err) == (0, CAPITAL_M)
+    configs = []
+    monkeypatch.setattr(daemon, "run", lambda config, *arguments: configs.append(config))
+    assert (run("node", "--config", layout.config(0), "--executor", "inline"), capsys.readouterr().err) == (0, CAPITAL_M)
+    assert configs[0].keep is None
+    assert (start("--fresh", "--yes"), keeps(layout.folder)) == (0, [None] * 2)
 
 
 def test_status_spells_out_the_unit_except_in_json(capsys):
-    status._print_health("node 0", {"keep": "6M"})
+    status._print_health("node 0", {"keep": "6m"})
     assert capsys.readouterr().out == "node 0  keeps 6 minutes of history\n"
-    assert status._health_fields({"keep": "6M"})["keep"] == "6M"
+    assert status._health_fields({"keep": "6m"})["keep"] == "6m"

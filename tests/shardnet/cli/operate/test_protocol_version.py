@@ -112,7 +112,7 @@ def test_network_of_version_1_resumes_and_moves_but_fresh_creates_the_newest(com
 
 
 @pytest.mark.parametrize(
-    ("first", "is_unresolved", "chosen"), [("", True, "sampled"), ("", False, "sampled"), ("--committees everyone", False, "everyone")]
+    ("first", "is_unresolved", "chosen"), [("", True, "wide"), ("", False, "wide"), ("--committees everyone", False, "everyone")]
 )
 def test_fresh_chooses_the_committees_again_only_if_auto_chose_them(command, layout, first, is_unresolved, chosen):
     assert command("up", first) == 0

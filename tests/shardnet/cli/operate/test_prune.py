@@ -198,8 +198,11 @@ def test_prune_keeps_snapshots_intact_and_reports_their_size(record, tmp_path, c
     assert "unfinished revert" in capsys.readouterr().err
 
 
-def test_prune_warns_of_a_capital_m_and_spells_out_the_unit(network, capsys):
-    assert run("prune", *one(network), "--keep", "6M") == 0
-    printed = capsys.readouterr()
-    assert printed.err.startswith("warning: keep 6M means 6 minutes of history")
-    assert ", keeping 6 minutes\n" in printed.out
+def test_prune_rejects_a_capital_m_ignores_a_stored_one_and_spells_out_the_unit(network, capsys, monkeypatch):
+    assert run("prune", *one(network), "--keep", "6M") == 2
+    assert "6M could mean minutes or months" in capsys.readouterr().err
+    monkeypatch.setenv("SHARDNET_KEEP", "6M")
+    assert run("prune", *one(network)[:2]) == 2
+    assert "nothing is pruned" in capsys.readouterr().err
+    assert run("prune", *one(network), "--keep", "6m") == 0
+    assert ", keeping 6 minutes\n" in capsys.readouterr().out

@@ -32,7 +32,7 @@ def test_faulty_behaviours_are_not_carried_over_to_the_next_start(layout: Layout
 
 
 def test_log_file_and_format_are_written_to_each_nodes_config(layout: Layout) -> None:
-    update_configs(layout, Options(nodes=2), {}, "json")
+    update_configs(layout, Options(nodes=2), {}, {"log_format": "json"})
     config = load_config(layout.config(1), {})
     assert (config.log_file, config.log_format) == (layout.log(1), "json")
     update_configs(layout, Options(nodes=2), {})
@@ -55,7 +55,7 @@ def test_config_updates_preserve_the_operators_edits(layout: Layout, newline: st
     written = (OWN + path.read_text() + OTHER_PEER).replace("\n", newline)
     path.write_bytes(written.encode())
     path.chmod(0o600)
-    assert update_configs(layout, options, {0: "lagger"}, "text") == []
+    assert update_configs(layout, options, {0: "lagger"}, {"log_format": "text"}) == []
     assert update_configs(layout, options, {}) == []
     assert path.read_bytes().decode() == written
     assert layout.log(0) == load_config(path, {}).log_file == layout.node(0) / "a=#b.log"

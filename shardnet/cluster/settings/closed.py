@@ -1,0 +1,91 @@
+"""Keeps access closed where a folder would go back to older settings (docs/decisions/settings.md#closed-stays-closed)."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from primitives.errors import InvalidConfig
+from primitives.settings.origins import ANY_ORIGIN
+from primitives.settings.retention import KEEP_ALL, parse_keep, resembles_months
+from primitives.support.json_files import UNUSABLE, read_json
+from shardnet.cluster.environment import SHARED
+from shardnet.cluster.generation.configs import edit_config, node_folders, read_configured, with_settings
+from shardnet.cluster.layout import Layout
+from shardnet.cluster.settings.changes import Changes, effective_values
+from shardnet.cluster.settings.file import update_saved
+
+ACCESS = ("faucet", "dev_controls", "allow_origin", "allowed_hosts", "unlimited_clients", "abi", "compilers", "keep")
+"""Settings that permit something: to clients or, in the case of `keep`, to pruning."""
+LAST_START_FILE = "last-start.json"
+"""The file in which earlier releases recorded the settings of a start without saving them."""
+_SWITCH_ORDER = (False, None, True)
+
+
+def closings(wanted: Mapping[str, Any], found: Mapping[str, Any], names: Iterable[str] = ACCESS) -> Changes:
+    """Return the `wanted` value of each setting in which `found` permits something more. An invalid value is skipped."""
+    changes = {}
+    for name in names:
+        if wanted.get(name) == found.get(name):
+            continue
+        with suppress(InvalidConfig, ValueError):
+            value = _value(wanted, name)
+            if _permits_more(name, _value(found, name), value):
+                changes[name] = value if name in wanted else None
+    return changes
+
+
+def _value(settings: Mapping[str, Any], name: str) -> Any:
+    value = effective_values({name: settings.get(name)})[name]
+    if name == "keep" and (value is None or resembles_months(value)):
+        return KEEP_ALL
+    return value
+
+
+def _permits_more(name: str, value: Any, other: Any) -> bool:
+    if name == "keep":
+        return _kept_seconds(value) < _kept_seconds(other)
+    if isinstance(value, list):
+        return ANY_ORIGIN not in other and not set(value) <= set(other)
+    return _SWITCH_ORDER.index(value) > _SWITCH_ORDER.index(other)
+
+
+def _kept_seconds(keep: str) -> float:
+    return math.inf if keep == KEEP_ALL else parse_keep(keep)
+
+
+def change_config(config: Path, changes: Changes) -> None:
+    """Write the changes into a node's file. Raise `InvalidConfig` if it cannot be used."""
+    if changes:
+        edit_config(config, partial(with_settings, values=changes))
+
+
+def adopt_last_start(layout: Layout) -> list[str]:
+    """Save the unsaved settings of an earlier release's last start if they only close something, and delete their record.
+
+    Return warnings about those that were saved, and about the others.
+    """
+    path = layout.folder / LAST_START_FILE
+    if not path.exists():
+        return []
+    unsaved: Changes = {}
+    with suppress(*UNUSABLE):  # No node ever depended on this file.
+        unsaved = {name: value for name, value in dict(read_json(path)["unsaved"]).items() if name in SHARED}
+    adopted: Changes = {}
+    for config in filter(read_configured, (folder / "node.toml" for folder in node_folders(layout))):
+        stored = {"allow_origin": ANY_ORIGIN} | read_configured(config)  # That was the default when the record was written.
+        names = [name for name in ACCESS if name in unsaved]
+        opened = closings(stored, unsaved, names)
+        changes = closings(unsaved, stored, [name for name in names if name not in opened])
+        change_config(config, changes)
+        adopted |= changes
+    update_saved(layout.folder, adopted)
+    path.unlink()
+    warnings = [f"the setting {name} of the last start is now saved, so that a restart opens nothing" for name in adopted]
+    if lost := sorted(unsaved.keys() - adopted.keys()):
+        warnings.append(f"the last start did not save {', '.join(lost)}: if you still need that, give it once more")
+    return warnings
