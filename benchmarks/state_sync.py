@@ -112,7 +112,7 @@ def _observer(cluster: BenchmarkNetwork, folder: Path) -> Iterator[int]:
         "--metrics-port",
         str(port + 2),
     ]
-    environment = os.environ | {"SHARDNET_REPLAY_BLOCKS_MAX": "1"}
+    environment = os.environ | {"SHARDNET_KEEP": "1w", "SHARDNET_REPLAY_BLOCKS_MAX": "1"}  # A node that keeps everything replays.
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment)
     try:
         yield port + 2

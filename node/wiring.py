@@ -187,9 +187,16 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the most blocks that a node replays to catch up with a shard. A larger gap needs state sync. None means always replay."""
+    """Return the most blocks that a node replays of a shard that it does not archive. None means always replay."""
     has_state_sync = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_state_sync else None
+
+
+def archived_shards(config: NodeConfig, identity: Identity) -> frozenset[int]:
+    """Return the shards whose whole history the node wants: the permanent ones, unless its operator has chosen to do without old blocks."""
+    if identity.retention is not None or config.checkpoint_start:
+        return frozenset()
+    return frozenset(identity.shards)
 
 
 def make_core(
@@ -210,6 +217,7 @@ def make_core(
         scan=store.scan,
         now=now,
         replay_blocks_max=replay_blocks_max(config, genesis),
+        archived_shards=archived_shards(config, identity),
         trusted=_trusted_block(config, genesis, block.hash_tree_root()),
         checkpoint_start=config.checkpoint_start,
         has_lost_votes=has_lost_votes,

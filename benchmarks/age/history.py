@@ -19,7 +19,7 @@ YOUNG = "young"
 OLD = "old"
 PROGRESS_BLOCKS = 2_000
 AWAY_BLOCKS = 400
-"""Number of blocks that `extend` adds. It exceeds the default of `replay_blocks_max`."""
+"""Number of blocks that `extend` adds."""
 
 
 def write_history(folder: Path, blocks: int, report: Callable[[str], None]) -> None:

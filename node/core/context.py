@@ -93,8 +93,10 @@ class Context:
     replay_blocks_max: int | None = None
     """Maximum number of blocks to replay from genesis when the node starts hosting a shard. None means no limit.
 
-    If the shard has more blocks, the node downloads its state from peers instead.
+    If the shard has more blocks, the node downloads its state from peers instead. The limit does not apply to `archived_shards`.
     """
+    archived_shards: frozenset[int] = frozenset()
+    """The shards whose whole history the node wants. It skips their blocks only if no peer serves them."""
     trusted: TrustedBlock | None = None
     """A beacon block that the operator vouches for. The node follows no chain without it."""
     checkpoint_start: bool = False
@@ -165,6 +167,12 @@ class Context:
     def has_slow_links(self) -> bool:
         """True if a link has recently held up a large message. One peer can cause this."""
         return self.slow_transfer_ms is not None and self.now.monotonic_ms - self.slow_transfer_ms < SLOW_LINKS_MEMORY_MS
+
+    def replay_limit(self, chain: int) -> int | None:
+        """Return the most blocks of a chain that the node replays from genesis instead of downloading a state. None means no limit."""
+        if chain == self.parameters.beacon or chain in self.archived_shards:
+            return None
+        return self.replay_blocks_max
 
     def is_recent(self, timestamp: int) -> bool:
         """Return whether a block with this timestamp is recent enough to be the head of a chain that is making progress."""

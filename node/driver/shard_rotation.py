@@ -85,6 +85,8 @@ class ShardRotation:
         self._changing: set[int] = set()
         self._needs_state: set[int] = set()
         """Shards whose database was discarded. They restart with a state sync, however short their chain is."""
+        self._may_replay = set(core.context.archived_shards)
+        """Shards that are replayed if their database diverges. Each gets one try, because no replay passes an invalid crosslinked block."""
         self._replacement = Replacement(core, host, state_sync, runtime)
         self._downloads = set(range(core.context.parameters.shard_count))
         """Shards that may have an unfinished download on disk. At the start, all may."""
@@ -204,7 +206,10 @@ class ShardRotation:
 
     async def _give_up(self, shard: int, is_lost: bool, height: int) -> None:
         """Stop following a shard whose database has diverged, or is outdated and empty or unneeded. Resync the shard if it is needed."""
-        self._needs_state.add(shard)
+        if is_lost and shard in self._may_replay:
+            self._may_replay.remove(shard)
+        else:
+            self._needs_state.add(shard)
         await self._host.release(shard, is_resync=not is_lost)
         if is_lost or height or shard not in self._wanted:
             await self._remove(shard, is_lost=is_lost, outdated_at=height)

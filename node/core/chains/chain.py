@@ -68,8 +68,7 @@ class Chain(BlockHandler[Outcome]):
         self._overtaken = Overtaken(context)
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
-        replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
-        self.sync = SyncPlanner(context.fetcher, number, context.parameters, replay_blocks_max, self._has_finalization)
+        self.sync = SyncPlanner(context.fetcher, number, context.parameters, context.replay_limit(number), self._has_finalization)
         self._walk = BranchWalk(self.sync)
         self._build = BuildRequest(self, pacing)
         self._inbox: deque[simplex.Event] = deque()

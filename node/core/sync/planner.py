@@ -47,6 +47,8 @@ class Position:
     """True for a shard while the beacon chain is still syncing. The shard's current committee and crosslink are then unknown."""
     awaits_checkpoint: bool = False
     """True while the beacon chain expects a checkpoint that the operator has asked for. No range is requested meanwhile."""
+    awaits_peer: bool = False
+    """True while a peer that is not connected may have the missing blocks. It delays a skip as long as a silent peer does."""
 
     @property
     def lacks_proven(self) -> bool:
@@ -129,7 +131,8 @@ class SyncPlanner:
         is_stalled = is_wanted and not self.ranges and (refusing == len(holders) or now_ms - self._missing_ms >= SEARCH_MS_MIN)
         if is_stalled and self.search.is_ending(now_ms, refusing=refusing, candidates=len(holders)):
             self._start_scans(at, first, now_ms)
-        is_over = self.search.update(now_ms, refusing=refusing, candidates=len(holders), is_paused=is_paused, is_busy=self._is_busy())
+        candidates = len(holders) + 1 if at.awaits_peer else len(holders)
+        is_over = self.search.update(now_ms, refusing=refusing, candidates=candidates, is_paused=is_paused, is_busy=self._is_busy())
         is_unserved = is_over and not self.ranges
         is_stuck = self._give_up_ms is not None and now_ms >= self._give_up_ms + (self._slow_data_ms if has_slow_links else 0)
         self.must_skip = (is_unserved or is_stuck or self._is_long(at, at.proven)) and self._may_skip(at, now_ms)

@@ -88,6 +88,7 @@ class NodeProcess:
             now=clock.now(),
             transition=world.transition,
             replay_blocks_max=settings.replay_blocks_max,
+            archived_shards=settings.archived_shards,
             trusted=settings.trusted,
             checkpoint_start=settings.checkpoint_start,
             has_lost_votes=folder.has_lost_votes,

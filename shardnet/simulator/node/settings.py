@@ -24,6 +24,8 @@ class Settings:
     is_compact: bool = False
     """True if the node writes the compact storage format."""
     replay_blocks_max: int | None = None
+    archived_shards: frozenset[int] = frozenset()
+    """The shards whose whole history the node wants, whatever `replay_blocks_max` is."""
     trusted: TrustedBlock | None = None
     checkpoint_start: bool = False
     accepted_version: int | None = None

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from shardnet.client.rpc import CallRefused, Unreachable
-from tests.e2e.harness import ROOT, make_options, run_command, running, wait_for
+from tests.e2e.harness import make_options, run_command, running, wait_for
 from tests.e2e.joining.guest import Guest, joining
 from tests.e2e.joining.test_checkpoint_start import BLOCKS_BEFORE, status_of, trusted_root
 from tests.e2e.joining.test_observer_joins import heights, wait_past
@@ -66,8 +66,7 @@ def test_clients_retry_while_the_only_holder_restarts_and_the_guides_observer_en
         wait_for("old data after the restart", lambda: outcomes(second) == ALL_SERVED)
 
         wait_for("the warning after the restart", lambda: status_of(url)["only_copies"])
-        (blocks,) = re.findall(r"SHARDNET_REPLAY_BLOCKS_MAX=(\d+)", (ROOT / "docs/guide/sizing.md").read_text())
-        archive = stack.enter_context(joining(cluster, tmp_path / "archive", replay_blocks_max=blocks))
+        archive = stack.enter_context(joining(cluster, tmp_path / "archive", replay_blocks_max=1))
         wait_past(archive, heights(cluster))
         assert status_of(archive.url())["history_begins"] == []
         wait_for("the end of the warning", lambda: status_of(url)["only_copies"] == [])

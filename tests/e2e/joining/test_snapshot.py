@@ -7,9 +7,11 @@ from pathlib import Path
 import pytest
 
 from node.core.sync.ranges import WALK_BLOCKS_MAX
+from shardnet.cluster.health import fetch_health
 from tests.e2e.harness import SHARDS, NodeCluster, make_options, running, wait_for
 from tests.e2e.joining.guest import Guest, Load, joining
 from tests.e2e.joining.test_observer_joins import heights, wait_past
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 REPLAY_BLOCKS_MAX = 12
 BLOCKS_BEFORE = REPLAY_BLOCKS_MAX + WALK_BLOCKS_MAX + 2
@@ -35,7 +37,7 @@ def test_observer_joins_a_long_chain_by_state_sync(tmp_path: Path) -> None:
     options = make_options(nodes=2, validators_per_node=2)
     with running(tmp_path / "network", options) as cluster, Load.on(cluster) as load:
         wait_for("blocks", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
-        with joining(cluster, tmp_path / "observer", replay_blocks_max=REPLAY_BLOCKS_MAX) as guest:
+        with joining(cluster, tmp_path / "observer", keep="1w", replay_blocks_max=REPLAY_BLOCKS_MAX) as guest:
             wait_past(guest, heights(cluster))
             first = begins(guest.log)
             load.stop()
@@ -62,6 +64,7 @@ def test_validator_whose_databases_are_deleted_resyncs_and_votes_again(tmp_path:
     monkeypatch.setenv("SHARDNET_REPLAY_BLOCKS_MAX", str(REPLAY_BLOCKS_MAX))
     with running(tmp_path / "network", make_options(idle_block_time_ms=1000)) as cluster:
         wait_for("blocks", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
+        before = [chain.finalized.number for chain in cluster.chains(LOST)]
         for database in ("node", *(f"shard-{shard}" for shard in range(SHARDS))):
             shutil.rmtree(cluster.layout.node(LOST) / database)
         process = cluster.processes.pop(LOST)
@@ -69,8 +72,9 @@ def test_validator_whose_databases_are_deleted_resyncs_and_votes_again(tmp_path:
         assert "was deleted while the node ran" in cluster.layout.log(LOST).read_text()
         cluster.start(LOST)
         cluster.wait_ready(LOST)
-        begins(cluster.layout.log(LOST))
-        assert cluster.layout.log(LOST).read_text().count("state_synced") == SHARDS
+        health = fetch_health(cluster.options, LOST, HANG_TIMEOUT_SECONDS)
+        assert health["history_begins"] == []
+        assert all(map(int.__ge__, (chain.head.number for chain in cluster.chains(LOST)), before)), "it is ready only with its blocks"
         cluster.kill(OTHER)  # The quorum now needs all three remaining nodes.
         cluster.wait_growth(0, 8, seconds=280)
         assert cluster.client().call("beacon_getEvidence") == []

@@ -35,6 +35,8 @@ def cluster(tmp_path_factory):
     for node, own in enumerate((keys[:4], keys[4:5], keys[5:])):
         files[node].write_text(json.dumps(own))
         edit_config(cluster.layout.config(node), lambda text: add_setting(text, "replay_blocks_max", 10))
+    for node in (MAJOR, OTHER):  # Only a node that may lack history syncs a state while a peer has the blocks.
+        edit_config(cluster.layout.config(node), lambda text: add_setting(text, "keep", "1w"))
     try:
         cluster.start()
         cluster.wait_ready()

@@ -69,7 +69,7 @@ class Node:
             shards={},
             host=self.host,
             release=self.release,
-            context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1), read={}.get),
+            context=SimpleNamespace(local=(0,), archived_shards=(), parameters=SimpleNamespace(shard_count=1), read={}.get),
             production=SimpleNamespace(is_sole_producer=False),
             has_caught_up=lambda shards: True,
         )

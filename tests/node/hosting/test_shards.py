@@ -28,11 +28,32 @@ def test_validators_host_every_shard_and_observers_only_the_listed_ones(
 
 def test_validator_with_wide_committees_starts_with_the_shards_of_its_seats(tmp_path: Path) -> None:
     write_network(tmp_path, Options(nodes=12, shards=4, committees="wide"))
-    config = load_config(Layout(tmp_path).config(1), {})
+    config = load_config(Layout(tmp_path).config(2), {})
     identity = wiring.load_identity(config)
     with closing(wiring.make_losses(config, identity).open_store()) as store:
         # Twelve validators share twenty seats.
         assert len(wiring.shards_at_start(config, identity, store)) in (1, 2)
+
+
+@pytest.mark.parametrize(
+    ("committees", "node", "settings", "archived"),
+    [
+        ("everyone", 2, {}, {0, 1}),
+        ("everyone", 2, {"replay_blocks_max": 0}, {0, 1}),
+        ("everyone", 2, {"keep": "1d"}, set()),
+        ("everyone", 2, {"checkpoint_start": True}, set()),
+        ("wide", 1, {}, {0, 1}),
+        ("wide", 2, {}, set()),
+        ("wide", 2, {"shards": (1,)}, {1}),
+        ("wide", 2, {"validator_keys": None}, {0, 1}),
+    ],
+)
+def test_node_wants_the_whole_history_of_its_permanent_shards_unless_told_otherwise(
+    tmp_path: Path, committees: str, node: int, settings: dict[str, object], archived: set[int]
+) -> None:
+    write_network(tmp_path, Options(nodes=3, committees=committees))
+    config = load_config(Layout(tmp_path).config(node), {}).model_copy(update=settings)
+    assert wiring.archived_shards(config, wiring.load_identity(config)) == archived
 
 
 @pytest.mark.parametrize("has_validators", [False, True])

@@ -297,7 +297,13 @@ class ShardChain(Chain[ShardOutcome]):
         last = self.instances.next[0].base_height if self.instances.next else None
         is_live = self.tree.head.outcome is not None and self.context.is_recent(self.tree.head.outcome.result.timestamp)
         awaits_beacon = self.beacon.is_behind or self.beacon.is_backfilling
-        return Position(final, self.beacon.final_state.shards[self.number].height, is_live, last, awaits_beacon)
+        proven = self.beacon.final_state.shards[self.number].height
+        return Position(final, proven, is_live, last, awaits_beacon, awaits_peer=final < proven and self._awaits_peer())
+
+    def _awaits_peer(self) -> bool:
+        """Return whether the node wants this shard's whole history, and a configured peer that may have it is not connected."""
+        context = self.context
+        return self.number in context.archived_shards and bool(context.expected_peers) and not context.is_assembled
 
     @property
     def is_proven_behind(self) -> bool:
@@ -317,7 +323,7 @@ class ShardChain(Chain[ShardOutcome]):
 
     def _cannot_replay(self) -> bool:
         """Return whether this node's own settings or beacon history rule out executing the shard from genesis."""
-        blocks_max = self.context.replay_blocks_max
+        blocks_max = self.context.replay_limit(self.number)
         is_long = blocks_max is not None and self.beacon.final_state.shards[self.number].height > blocks_max
         return is_long or beacon_begins(self.context.read) > 0
 
