@@ -153,6 +153,6 @@ def test_nodes_follow_their_committee_seats_to_other_shards_and_lose_no_transact
             assert int(client.call("eth_getBalance", sender.receiver, "latest"), 16) == len(sender.hashes)
             between = pauses(cluster, sender.shard)
             print(f"shard {sender.shard}: {len(sender.hashes)} transfers; {median(between):.2f} s between blocks, up to {max(between):.2f}")
-        assert shards_of(cluster, 0) == set(range(SHARDS)), "the first node keeps every shard"
-        assert sum(len(shards_of(cluster, node)) for node in range(1, options.nodes)) < SHARDS * (options.nodes - 1)
+        assert shards_of(cluster, 0) == shards_of(cluster, 1) == set(range(SHARDS)), "the first two nodes keep every shard"
+        assert sum(len(shards_of(cluster, node)) for node in range(2, options.nodes)) < SHARDS * (options.nodes - 2)
         assert not re.search(r" (error|critical) ", "".join(cluster.layout.log(node).read_text() for node in range(options.nodes)))

@@ -29,6 +29,7 @@ from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
 from shardnet.cluster.fork_options import fork_parameters
 from shardnet.cluster.generation.access import supply_faucet_keys
 from shardnet.cluster.generation.configs import edit_config
+from shardnet.cluster.generation.growth import ARCHIVE_NODES
 from shardnet.cluster.generation.keep import check_keep
 from shardnet.cluster.generation.toml_edits import Key, set_values
 from shardnet.cluster.layout import Layout, Options, changed_settings, replace_file, require_options, write_options
@@ -55,7 +56,7 @@ def write_network(
         out: a folder without a genesis file; created if missing.
         options: the network's options.
         hosts: the host name or address of each node, or None if all run on this machine.
-        has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
+        has_spare: if True, the first `ARCHIVE_NODES` nodes run every shard, even those whose committees they are not on.
         accounts: the network's own accounts, or None for the public ones.
         alloc: further accounts of every shard, which may have code and storage.
     """
@@ -131,7 +132,7 @@ def peer_settings(options: Options, node: int, host: str, peer_id: str) -> dict[
 
 
 def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, object]], *, has_spare: bool = True) -> dict[str, object]:
-    """Return a node's initial configuration. `everyone` has the peer entries of all nodes. `has_spare` makes node 0 run every shard."""
+    """Return a node's initial configuration. `everyone` has the peer entries of all nodes. For `has_spare`, see `write_network`."""
     settings: dict[str, object] = {
         "genesis": "../genesis.json",
         "data_dir": ".",
@@ -142,8 +143,7 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
         **changed_settings(options),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }
-    if options.is_sampled and node == 0 and has_spare:
-        # Node 0 keeps a copy of every shard's state and can serve any request.
+    if options.is_sampled and node < ARCHIVE_NODES and has_spare:
         settings["shards"] = list(range(options.shards))
     return settings
 

@@ -45,6 +45,8 @@ EPOCH_BYTES = 700
 """Further bytes per epoch in a node's store."""
 KEPT_PERIODS_MAX = 1.2
 """History just before a round of pruning, in multiples of `keep`."""
+ARCHIVE_NODES = 2
+"""Number of nodes that run every shard although committees rotate. Only they have old blocks, and one can repair the other."""
 
 
 class NodeStorage(NamedTuple):
@@ -78,9 +80,10 @@ def bytes_per_day(options: Options, node: NodeStorage) -> float:
 
 
 def new_nodes(options: Options) -> list[NodeStorage]:
-    """Return the settings of a new network's nodes. Node 0 hosts all shards."""
-    first = _node_storage(options.shards, options.keep, options.storage, options.nodes == 1)
-    return [first, *[first._replace(shards=_lasting_seats(options))] * (options.nodes - 1)]
+    """Return the settings of a new network's nodes. The first `ARCHIVE_NODES` host all shards."""
+    archive = _node_storage(options.shards, options.keep, options.storage, options.nodes == 1)
+    other = archive._replace(shards=_lasting_seats(options))
+    return [archive if node < ARCHIVE_NODES else other for node in range(options.nodes)]
 
 
 def _node_storage(shards: int, keep: str, storage: object, is_development: bool) -> NodeStorage:

@@ -165,22 +165,23 @@ def test_fresh_start_keeps_the_stored_options_unless_overridden(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(
-    ("nodes", "shards", "committees", "is_sampled"),
+    ("nodes", "shards", "committees", "chosen"),
     [
-        (4, 2, "auto", False),
-        (7, 2, "auto", False),
-        (8, 2, "auto", True),
-        (8, 1, "auto", False),
-        (8, 2, "everyone", False),
-        (4, 2, "sampled", True),
+        (4, 2, "auto", "everyone"),
+        (7, 2, "auto", "everyone"),
+        (8, 2, "auto", "wide"),
+        (8, 1, "auto", "everyone"),
+        (8, 2, "everyone", "everyone"),
+        (4, 2, "sampled", "sampled"),
     ],
 )
-def test_auto_mode_uses_sampled_committees_if_each_shard_can_have_four_nodes(
-    tmp_path: Path, nodes: int, shards: int, committees: str, is_sampled: bool
+def test_auto_mode_uses_wide_committees_if_each_shard_can_have_four_nodes(
+    tmp_path: Path, nodes: int, shards: int, committees: str, chosen: str
 ) -> None:
     genesis = write_network(tmp_path, Options(nodes=nodes, shards=shards, committees=committees))
-    assert genesis.parameters.committees == ("sampled" if is_sampled else "everyone")
-    assert ("shards" in tomllib.loads((tmp_path / "node-0" / "node.toml").read_text())) == is_sampled, "node 0 keeps every shard"
+    assert genesis.parameters.committees == chosen
+    archives = [node for node in range(nodes) if "shards" in tomllib.loads((tmp_path / f"node-{node}" / "node.toml").read_text())]
+    assert archives == ([] if chosen == "everyone" else [0, 1])
 
 
 def test_wide_committees_are_stored_in_the_genesis_and_cannot_change(tmp_path: Path) -> None:

@@ -21,7 +21,7 @@ def statement(**values):
         (Options(), [2] * 4),
         (Options(committees="sampled"), [2] * 4),
         (Options(storage="compact"), [2] * 4),
-        (Options(nodes=8), [2] + [0] * 7),
+        (Options(nodes=8), [2] * 2 + [0] * 6),
         (Options(nodes=2, validators_per_node=12, committees="sampled"), [2] * 2),
     ],
 )
