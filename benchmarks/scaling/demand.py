@@ -89,6 +89,7 @@ def serve(demand: Demand, shards: int) -> Served:
     options = Options(
         nodes=demand.nodes,
         shards=shards,
+        committees="everyone",
         gas_limit=GAS_LIMIT,
         block_time_ms=block_time_ms,
         idle_block_time_ms=max(block_time_ms, Options().idle_block_time_ms),

@@ -62,7 +62,7 @@ def demand(transactions: int, nodes: int, block_time: float, chart: Path | None,
 
 
 def _conditions(plan: Demand) -> str:
-    return f"{counted(plan.nodes, 'nodes')}, blocks of {plan.block_seconds:g} s and {BLOCK_TRANSFERS} transfers"
+    return f"{counted(plan.nodes, 'nodes')} on every shard, blocks of {plan.block_seconds:g} s and {BLOCK_TRANSFERS} transfers"
 
 
 def _bound(results: Sequence[Served]) -> str:

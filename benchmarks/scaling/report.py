@@ -54,7 +54,7 @@ def _conditions(rows: Sequence[Row], plan: Plan) -> str:
     limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
     crossing = f", {plan.cross_percent}% of transfers to another shard if there is one" if plan.cross_percent else ""
     rules = "" if plan.rules == NEWEST else f", rules {plan.rules}"
-    return f"Blocks of {plan.block_seconds:g} s{limit}{crossing}{rules}"
+    return f"Sampled committees, blocks of {plan.block_seconds:g} s{limit}{crossing}{rules}"
 
 
 def make_table(rows: Sequence[Row], plan: Plan) -> Table:

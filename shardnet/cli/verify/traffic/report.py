@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import click
 
+from primitives.parameters import Committees
 from primitives.support.texts import printable
 from shardnet.cli.options import print_json
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
@@ -155,10 +156,12 @@ def _title(options: TrafficOptions, runs: Sequence[Run]) -> str:
 
 def _conditions(options: TrafficOptions, runs: Sequence[Run]) -> str:
     plan = runs[0].plan
+    is_sampled = any(run.plan.committees is Committees.SAMPLED for run in runs)
     parts = [
         f"Placed by {'hash' if options.homes is None else _short_name(options.homes)}",
         "sent at once" if plan.rate is None else f"sent at {plan.rate:,.10g} per second",
         f"blocks of {plan.gas_limit:,} gas every {plan.block_time_ms / 1000:g} s",
+        "sampled committees" if is_sampled else "every node runs every shard",
         f"seed {plan.seed}",
     ]
     return ", ".join(parts)

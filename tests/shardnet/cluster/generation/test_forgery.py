@@ -12,7 +12,7 @@ from primitives.genesis import VALIDATORS_MAX
 from shardnet.cluster.generation.forgery import SHARDS_SAFE_MAX, VALIDATORS_SAFE_MAX, describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.layout import SHARDS_MAX, Options
 
-SAMPLED = Options(nodes=16, shards=4)
+SAMPLED = Options(nodes=16, shards=4, committees="sampled")
 IMPOSSIBLE = "a forged crosslink is impossible while under a third of the eligible validators are byzantine"
 
 
@@ -43,13 +43,13 @@ def test_odds_per_day_follow_the_epoch_length_and_the_block_time() -> None:
 
 
 def test_tiny_odds_are_not_reported_as_zero() -> None:
-    large = Options(nodes=64, validators_per_node=16, shards=3)
+    large = Options(nodes=64, validators_per_node=16, shards=3, committees="sampled")
     assert 0 < per_day(large) < 1e-30
     assert "is possible: under 0.1 % per day" in describe_forgery(large)
 
 
 @pytest.mark.parametrize(
-    "options", [Options(), Options(nodes=16), replace(SAMPLED, committees="wide"), replace(SAMPLED, committees="everyone")]
+    "options", [Options(), replace(SAMPLED, shards=2), *(replace(SAMPLED, committees=kind) for kind in ("auto", "wide", "everyone"))]
 )
 def test_safe_network_says_so_and_names_no_option(options: Options) -> None:
     assert (describe_forgery(options), per_day(options)) == (IMPOSSIBLE, 0)
@@ -57,8 +57,8 @@ def test_safe_network_says_so_and_names_no_option(options: Options) -> None:
 
 def test_choice_of_auto_is_named() -> None:
     assert describe_committees(Options(nodes=8, shards=8)) == "committees are permanently 'everyone', so new validators add no capacity"
-    assert describe_committees(Options(nodes=8)) == "committees are permanently 'sampled'"
-    assert forgery_fields(Options(nodes=8))["committees"] == "sampled"
+    assert describe_committees(Options(nodes=8)) == "committees are permanently 'wide'"
+    assert forgery_fields(Options(nodes=8))["committees"] == "wide"
 
 
 def test_small_sampled_network_says_when_it_stops_being_safe() -> None:
