@@ -20,6 +20,13 @@ def long_chain(*, is_archive=True):
     return world, *world.nodes
 
 
+def lose_history(world, nodes):
+    """Replace the nodes' databases with a recent state, and run until the shard has grown on it."""
+    before = height(world.nodes[0], SHARD)
+    from_state_sync(world, nodes)
+    wait(world, lambda: min(height(node, SHARD) for node in world.nodes) > before + 3)
+
+
 def repair(world, node):
     """Restart a node with an empty database of the shard. All other nodes are its configured peers."""
     world.stop(node)
@@ -45,7 +52,7 @@ def test_repaired_node_replays_a_long_shard_only_if_it_archives_it(is_archive):
 @pytest.mark.parametrize("does_return", [True, False])
 def test_repaired_node_waits_a_minute_for_the_absent_peer_that_has_the_history(does_return):
     world, validator, repaired, holder = long_chain()
-    from_state_sync(world, [validator])
+    lose_history(world, [validator])
     world.stop(holder)
     repair(world, repaired)
     assert not run(world, SEARCH_MS_MAX // 1000 - 5, lambda: repaired.core.has_caught_up((SHARD,)))
@@ -57,7 +64,7 @@ def test_repaired_node_waits_a_minute_for_the_absent_peer_that_has_the_history(d
 
 def test_repaired_node_soon_syncs_the_state_if_no_peer_has_the_blocks():
     world, validator, repaired, other = long_chain()
-    from_state_sync(world, [validator, other])
+    lose_history(world, [validator, other])
     repair(world, repaired)
     assert run(world, 20, lambda: has_caught_up(world, repaired))
     assert repaired.executors[SHARD].begins() > BLOCKS // 2

@@ -60,7 +60,8 @@ def test_options_of_a_copied_host_folder_can_be_read_but_not_changed(hosts: list
         Options(nodes=4, committees="sampled"),
         Options(nodes=8, committees="everyone"),
         Options(nodes=4, committees="wide"),
-        Options(nodes=8, committees="wide"),
+        Options(nodes=8, committees="sampled"),
+        Options(nodes=8),
     ],
 )
 def test_network_options_are_recovered_from_the_node_folders_if_network_json_is_missing(options: Options, tmp_path: Path) -> None:
