@@ -46,7 +46,7 @@ def init(folder: Path, template: str, as_json: bool) -> None:
     """Write a cross-shard contract with forge, viem and pytest tests into FOLDER, by default the current one.
 
     No existing file is changed. The kit's contracts and viem actions are copied to lib/shardnet-kit. A GitHub workflow runs the
-    tests, once the repository variable SHARDNET_SOURCE says where to get shardnet.
+    tests. It fails until the repository variable SHARDNET_SOURCE says where to get shardnet.
     """
     files = dict(_project_files(folder, TEMPLATES[template]))
     for parent in sorted({parent for name in files for parent in (folder / name).parents}):
@@ -130,7 +130,8 @@ def _advice(path: Path, name: Path, template: Path) -> str | None:
 
 
 def _workflow_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
-    """Yield the changes that the workflow needs in a project that is part of an existing one."""
+    """Yield the changes that the workflow needs before it can pass."""
+    yield "the GitHub workflow fails until you set the repository variable SHARDNET_SOURCE: see docs/guide/teams.md#run-the-tests-in-ci"
     if not (folder / ".git").exists() and any((parent / ".git").exists() for parent in folder.resolve().parents):
         yield "GitHub reads workflows only at a repository's root: move this one there, and set its working-directory"
     if Path("package.json") in kept:

@@ -19,8 +19,11 @@ def run_setup(folder: Path, source: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(["bash", "-ec", script], cwd=folder, env=variables, capture_output=True, text=True, check=False)
 
 
-def test_every_job_is_skipped_without_a_source_as_in_a_pull_request_from_a_fork() -> None:
-    assert {job.get("if") for job in WORKFLOW["jobs"].values()} == {"vars.SHARDNET_SOURCE != ''"}
+def test_the_job_fails_without_a_source_because_a_skipped_job_counts_as_passed(tmp_path: Path) -> None:
+    assert [each for each in (*WORKFLOW["jobs"].values(), *STEPS) if {"if", "continue-on-error"} & each.keys()] == []
+    done = run_setup(tmp_path, "")
+    assert done.returncode == 1
+    assert done.stdout.startswith("::error::SHARDNET_SOURCE is empty")
 
 
 def test_the_source_reaches_uv_as_one_argument_and_never_as_a_name_in_a_registry(tmp_path: Path) -> None:

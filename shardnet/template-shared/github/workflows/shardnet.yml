@@ -8,15 +8,20 @@ permissions:
 
 env:
   # git+URL@TAG, the URL of a wheel, or the path of a wheel or of shardnet's sources in this repository.
+  # Pull requests from forks get no variables. To test them, write the value here.
   SHARDNET_SOURCE: ${{ vars.SHARDNET_SOURCE }}
 
 jobs:
   test:
-    # Skipped until the variable is set, and in pull requests from forks, which get no variables.
-    if: vars.SHARDNET_SOURCE != ''
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
+      - name: Check that shardnet's source is set
+        run: |
+          if [ -z "$SHARDNET_SOURCE" ]; then
+            echo "::error::SHARDNET_SOURCE is empty, so no test can run: set that repository variable, or write its value into this workflow"
+            exit 1
+          fi
       - uses: actions/checkout@v7
         with:
           persist-credentials: false

@@ -143,7 +143,7 @@ def test_init_says_what_the_workflow_needs_in_an_existing_project(tmp_path, caps
     (tmp_path / "project").mkdir()
     (tmp_path / own).write_text("{}")
     assert run("init", tmp_path / "project") == 0
-    assert re.findall(r"^note: ((?:\w+ ){3}\w+)", capsys.readouterr().out, re.MULTILINE) == notes
+    assert re.findall(r"^note: ((?:\w+ ){3}\w+)", capsys.readouterr().out, re.MULTILINE) == ["the GitHub workflow fails", *notes]
 
 
 @pytest.mark.parametrize("folder", [".", "test", "test/inside"])
