@@ -28,6 +28,8 @@ def reporting(chain: dict[str, object]) -> dict[str, object]:
         ("--node 1 --timeout 0", reporting({}), 1, "too few new votes to tell; raise --timeout"),
         ("--node 1 --timeout 0", reporting({"missing": [3], "needed": [1]}), 1, "validator 3; see status, and start missing nodes first"),
         ("--node 1 --timeout 0", reporting({"needed": [1]}), 1, "without it; no vote is missing, so the committee is too small"),
+        ("--node 1", reporting({"voting": [1], "needed": [1]}), 1, "node 1 runs all validators, so every chain stalls without it"),
+        ("--node 1 --timeout 0", reporting({"voting": [1], "failures_tolerated": None}), 1, "too few new votes to tell"),
     ],
 )
 def test_can_stop_command_explains_why_it_fails(
