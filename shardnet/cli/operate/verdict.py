@@ -1,4 +1,4 @@
-"""The last line of `shardnet status`, which says whether the network is healthy (docs/reference/health.md#the-verdict-of-status).
+"""The verdict of `shardnet status`, which says whether the network is healthy (docs/reference/health.md#the-verdict-of-status).
 
 The sentence has no thresholds of its own. It only sums up what the nodes report about their readiness, their problems and the votes that
 they see. A node needs some seconds to notice a stall, so "healthy" also requires that every chain is known to have all its votes.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Any
 
 from node.monitoring.quorum_report import ChainQuorum, QuorumReport
@@ -32,32 +33,61 @@ class Checked:
         return (self.health or {}).get(name)
 
 
-def network_verdict(nodes: Sequence[Checked], *, is_whole_network: bool) -> str:
-    """Return one sentence about the health of a network's `nodes`. Without `is_whole_network`, it says that others were not checked."""
+class Health(StrEnum):
+    """The verdicts, from the most serious one. The values appear in JSON."""
+
+    NOT_HEALTHY = "not healthy"
+    NOT_READY = "not ready"
+    DEGRADED = "degraded"
+    UNKNOWN = "unknown"
+    HEALTHY = "healthy"
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """The most serious finding about some nodes, and the sentence that explains it."""
+
+    health: Health
+    sentence: str
+
+    @property
+    def exit_code(self) -> int:
+        """1 if something is broken. The other findings are normal for a while, such as after a start, and do not fail a script."""
+        return 1 if self.health is Health.NOT_HEALTHY else 0
+
+    def as_json(self) -> dict[str, str]:
+        return {"verdict": self.health.value, "summary": self.sentence}
+
+
+def network_verdict(nodes: Sequence[Checked], *, is_whole_network: bool) -> Verdict:
+    """Return the verdict on a network's `nodes`. Without `is_whole_network`, its sentence says that others were not checked."""
     if is_whole_network:
-        return _verdict("The network", nodes) + "."
-    return _verdict("This machine's part of the network", nodes) + "; the nodes on other machines were not checked."
+        return _verdict("The network", nodes, ".")
+    return _verdict("This machine's part of the network", nodes, "; the nodes on other machines were not checked.")
 
 
-def node_verdict(status: NodeStatus, health: Mapping[str, Any] | None) -> str:
-    """Return one sentence about the health of a single node, such as that of `--rpc` or `dev`."""
-    return _verdict("The node", [Checked("it", status, health)]) + ("; its peers were not checked." if status.peers else ".")
+def node_verdict(status: NodeStatus | None, health: Mapping[str, Any] | None) -> Verdict:
+    """Return the verdict on a single node, such as that of `--rpc` or `dev`."""
+    ending = "; its peers were not checked." if status is not None and status.peers else "."
+    return _verdict("The node", [Checked("it", status, health)], ending)
 
 
-def _verdict(subject: str, nodes: Sequence[Checked]) -> str:
-    """Return the most serious finding about `nodes` as a sentence about `subject`, without its full stop."""
+def _verdict(subject: str, nodes: Sequence[Checked], ending: str) -> Verdict:
+    """Return the most serious finding about `nodes`, with a sentence that opens with `subject` and closes with `ending`."""
     chains = combine(_quorum_reports(nodes))
     if failures := _failures(nodes, chains):
-        return f"{subject} is not healthy: {', and '.join(failures)}"
+        return Verdict(Health.NOT_HEALTHY, f"{subject} is not healthy: {', and '.join(failures)}{ending}")
     if late := _clause(nodes, lambda node: node.status is not None and not node.status.is_ready, "is", "are"):
-        return f"{subject} is not ready yet: {late} starting or catching up"
+        return Verdict(Health.NOT_READY, f"{subject} is not ready yet: {late} starting or catching up{ending}")
     if hindrances := _hindrances(nodes, chains):
         # A single node is not at fault if the votes of others are missing.
-        return f"{'The network' if len(nodes) == 1 else subject} is degraded: {', and '.join(hindrances)}"
+        whole = "The network" if len(nodes) == 1 else subject
+        return Verdict(Health.DEGRADED, f"{whole} is degraded: {', and '.join(hindrances)}{ending}")
     if doubt := _doubt(nodes, chains):
-        return f"{subject} is running, but its health is unknown: {doubt}"
+        return Verdict(Health.UNKNOWN, f"{subject} is running, but its health is unknown: {doubt}{ending}")
     who = f"{nodes[0].name} is ready and reports" if len(nodes) == 1 else f"all {len(nodes)} nodes are ready and report"
-    return f"{subject} is healthy: {who} no problems" + ", apart from the warnings above" * any(map(_has_warning, nodes))
+    warnings = ", apart from the warnings above" if any(map(_has_warning, nodes)) else ""
+    return Verdict(Health.HEALTHY, f"{subject} is healthy: {who} no problems{warnings}{ending}")
 
 
 def _failures(nodes: Sequence[Checked], chains: Sequence[ChainQuorum]) -> list[str]:

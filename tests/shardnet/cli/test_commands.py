@@ -305,8 +305,8 @@ def test_down_succeeds_on_a_stopped_network(tmp_path: Path, capsys: Captured) ->
 @pytest.mark.parametrize(
     ("arguments", "why"),
     [
-        (("--from", "12", "--to", "1"), "'--from': 12 is neither a secret key"),
-        (("--from", "ff" * 32, "--to", "1"), "'--from': this is neither a secret key"),
+        (("--from", "12", "--to", "1"), "'--from': 12 is neither a private key"),
+        (("--from", "ff" * 32, "--to", "1"), "'--from': this is neither a private key"),
         (("--from", "0", "--to", "0x12"), "not an address"),
         (("--from", "0", "--to", "1", "--value", "1e-19"), "cannot be sent"),
         (("--from", "0", "--to", "1", "--value=-1"), "cannot be sent"),
@@ -355,7 +355,7 @@ def test_commands_on_a_stopped_network_suggest_shardnet_start(tmp_path: Path, ca
     assert run("status", "--data-dir", tmp_path, "--json") == 1
     told = json.loads(capsys.readouterr().out)
     assert (told["supervisor"]["state"], told["nodes"][0]["answers"]) == ("stopped", False)
-    assert told["error"].endswith(hint)
+    assert (told["verdict"], told["error"].endswith(hint)) == ("not healthy", True)
     for command in (("status",), ("balance", "0"), ("audit",), ("send", "--from", "0", "--to", "1")):
         assert run(*command, "--data-dir", tmp_path) == 1
         assert hint in capsys.readouterr().err
@@ -378,12 +378,14 @@ def test_status_explains_how_to_restart_a_stopped_node(tmp_path: Path, capsys: C
     write_network(tmp_path, options)
     with running_node(Layout(tmp_path), options) as process:
         monkeypatch.setattr("shardnet.cli.operate.status.find_nodes", lambda layout, options: {0: process.pid})
-        assert run("status", "--data-dir", tmp_path) == 0
+        assert run("status", "--data-dir", tmp_path) == 1
         told = capsys.readouterr().out
         assert re.search(r"^node 1 is not running, restart it with \S+ node --config \S+/node-1/node.toml$", told, re.M)
         assert f"node 0  process {process.pid}  {options.url(0)}  shard 0 epoch 4 view 9" in told
-        assert run("status", "--data-dir", tmp_path, "--json") == 0
-        first, second = json.loads(capsys.readouterr().out)["nodes"]
+        assert run("status", "--data-dir", tmp_path, "--json") == 1
+        report = json.loads(capsys.readouterr().out)
+        assert report["verdict"] == "not healthy"
+        first, second = report["nodes"]
         assert first["problem"] is None
         assert "node-1/node.toml" in second["problem"]
 

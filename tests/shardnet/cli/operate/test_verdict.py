@@ -1,5 +1,7 @@
 """The last line of `status` calls a network healthy only if the reports of all contacted nodes say so."""
 
+import json
+
 import pytest
 
 from shardnet.cli.operate.verdict import Checked, network_verdict, node_verdict
@@ -21,6 +23,10 @@ def report(validators=(0,), chain=None, **fields):
 
 
 def verdict(*nodes):
+    return judged(*nodes).sentence
+
+
+def judged(*nodes):
     return network_verdict([Checked(f"node {index}", *node) for index, node in enumerate(nodes)], is_whole_network=True)
 
 
@@ -42,7 +48,10 @@ def verdict(*nodes):
     ],
 )
 def test_one_node_decides_the_verdict(status, health, expected):
-    assert verdict(*[(READY, report())] * 3, (status, health)) == f"The network is {expected}."
+    found = judged(*[(READY, report())] * 3, (status, health))
+    assert found.sentence == f"The network is {expected}."
+    assert found.exit_code == (1 if expected.startswith("not healthy") else 0)
+    assert found.as_json()["verdict"] == expected.partition(":")[0].removesuffix(" yet").removeprefix("running, but its health is ")
 
 
 @pytest.mark.parametrize(
@@ -69,9 +78,13 @@ def test_long_lists_of_nodes_are_shortened():
 def test_single_node_does_not_vouch_for_its_network():
     observer = report(validators=(), chain={"failures_tolerated": None})
     for health in (report(), observer):
-        assert node_verdict(READY, health) == "The node is healthy: it is ready and reports no problems; its peers were not checked."
-    assert node_verdict(READY, report(problems=[STALL])).startswith("The node is not healthy: it reports a stalled chain")
-    assert node_verdict(READY, report(chain={"missing": [3]})).startswith("The network is degraded: the votes of validator 3 are missing")
+        assert (
+            node_verdict(READY, health).sentence == "The node is healthy: it is ready and reports no problems; its peers were not checked."
+        )
+    assert node_verdict(READY, report(problems=[STALL])).sentence.startswith("The node is not healthy: it reports a stalled chain")
+    assert node_verdict(READY, report(chain={"missing": [3]})).sentence.startswith(
+        "The network is degraded: the votes of validator 3 are missing"
+    )
 
 
 def test_folder_with_some_nodes_does_not_vouch_for_the_others(tmp_path, monkeypatch, capsys):
@@ -89,9 +102,10 @@ def test_folder_with_some_nodes_does_not_vouch_for_the_others(tmp_path, monkeypa
 
 
 @pytest.mark.network
-def test_dev_is_healthy_and_json_has_no_verdict(capsys):
+def test_dev_is_healthy_and_json_has_the_verdict(capsys):
     with running() as dev:
         assert run("status", "--rpc", dev.url) == 0
         assert capsys.readouterr().out.splitlines()[-1] == "The node is healthy: it is ready and reports no problems."
         assert run("status", "--rpc", dev.url, "--json") == 0
-        assert "healthy" not in capsys.readouterr().out
+        told = json.loads(capsys.readouterr().out)
+        assert (told["verdict"], told["summary"]) == ("healthy", "The node is healthy: it is ready and reports no problems.")
