@@ -1,4 +1,4 @@
-"""Builds and sends a transaction, then follows it, and any message that it sends, to the requested level of finality."""
+"""Builds and sends a transaction, then follows it, and the messages that it causes, to the requested level of finality."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ from shardnet.client.sent.guard import handling, waiting_until
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
-from shardnet.client.traces.waiting import job_problems
+from shardnet.client.traces.waiting import job_problems, mentions_jobs
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
@@ -75,6 +75,10 @@ def run_steps(steps: Iterable[object]) -> None:
     """Run a generator of progress steps, such as `TransactionTracker.steps`, to its end without showing them."""
     for _ in steps:
         pass
+
+
+def _sent_ids(receipt: dict[str, Any]) -> list[str]:
+    return list(filter(None, map(sent_id, receipt.get("logs", ()))))
 
 
 def _held_notice(message: MessageStatus | None) -> str | None:
@@ -173,14 +177,43 @@ class TransactionTracker:
         if request.wait != "included":
             self._wait_for_tag("safe", number)
             yield Step("safe", f"block {number} of {where} is confirmed by the shard's committee", {"block": number})
-        if request.wait != "finalized":
-            yield from self._report_messages(transaction_hash, receipt)
-        elif request.shard == request.to_shard or not request.follows_messages:
-            self._wait_for_tag("finalized", number)
-            yield Step("finalized", f"block {number} of {where} is recorded in a final beacon block", {"block": number})
-            yield from self._report_messages(transaction_hash, receipt)
+        if request.wait == "finalized":
+            yield from self._follow_to_finality(transaction_hash, receipt)
         else:
+            yield from self._report_messages(transaction_hash, receipt)
+
+    def _follow_to_finality(self, transaction_hash: str, receipt: dict[str, Any]) -> Iterator[Step]:
+        """Yield steps until the transaction and everything that it causes are final. Raise NotCompleted if any part fails."""
+        request = self._request
+        if request.follows_messages and request.shard != request.to_shard:
             yield from self._follow_message(transaction_hash)
+            # A plain transfer runs no code, so it causes nothing further.
+            if request.call is not None or request.through is not None:
+                yield from self._follow_aftermath(receipt)
+            return
+        number = int(receipt["blockNumber"], 16)
+        self._wait_for_tag("finalized", number)
+        yield Step("finalized", f"block {number} of {request.source} is recorded in a final beacon block", {"block": number})
+        if not request.follows_messages:
+            return
+        if _sent_ids(receipt):
+            yield Step(ADVICE, self._trace_hint(transaction_hash))
+        if _sent_ids(receipt) or mentions_jobs(receipt):
+            yield from self._follow_aftermath(receipt)
+
+    def _follow_aftermath(self, receipt: dict[str, Any]) -> Iterator[Step]:
+        """Wait until all messages and jobs of the transaction are final, and yield warnings. Raise NotCompleted unless all succeed."""
+        from shardnet.client.traces.aftermath import Aftermath  # It loads the adapters' code, which is slow.
+
+        aftermath = Aftermath(self._client, self._abis(), self._request.shard, receipt, needs_finality=True)
+        aftermath.messages.wait(self._deadline)
+        if self._request.shard == self._request.to_shard:  # Otherwise the steps have described the message.
+            yield from self._report_problems(self._own_messages(receipt))
+        notices = [*(f"warning: {problem}" for problem in aftermath.jobs.problems()), *aftermath.held_notices()]
+        yield from (Step(ADVICE, notice) for notice in notices)
+        aftermath.require_finished(self._timeout)
+        if (failure := aftermath.failure(aftermath.trace_command)) is not None:
+            raise failure
 
     def simulate(self) -> tuple[dict[str, str], Simulation]:
         """Simulate the transaction without sending it. Return its call object and the result of shard_simulateTransaction."""
@@ -205,31 +238,42 @@ class TransactionTracker:
         if not request.follows_messages:
             return
         is_direct = request.shard != request.to_shard
-        ids = list(filter(None, map(sent_id, receipt.get("logs", ()))))
-        if not is_direct and (request.through is not None or not ids):
+        if not is_direct and (request.through is not None or not _sent_ids(receipt)):
             yield from self._report_jobs(request.shard, receipt)
             return
-        messages: list[MessageStatus] = []
-        with suppress(CallRefused), handling(CallRefused):
-            messages += get_messages(self._client, transaction_hash)
-            messages += get_each_message(self._client, ids[len(messages) :])
-        problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
-        yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
-        if next(problems, None) is not None:
-            yield Step(ADVICE, "warning: further messages also failed or ran nothing")
+        messages = self._own_messages(receipt)
+        yield from self._report_problems(messages)
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
         if held is not None:
             yield Step(ADVICE, held)
         if not is_direct:
-            yield Step(ADVICE, f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them")
+            yield Step(ADVICE, self._trace_hint(transaction_hash))
         elif messages and messages[0].delivery is not None:
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
         elif held is None:
             yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
 
+    def _own_messages(self, receipt: dict[str, Any]) -> list[MessageStatus]:
+        """Return the messages that the transaction itself has sent, as far as the node reports them."""
+        messages: list[MessageStatus] = []
+        with suppress(CallRefused), handling(CallRefused):
+            messages += get_messages(self._client, receipt["transactionHash"])
+            messages += get_each_message(self._client, _sent_ids(receipt)[len(messages) :])
+        return messages
+
+    def _trace_hint(self, transaction_hash: str) -> str:
+        return f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them"
+
+    def _report_problems(self, messages: Iterable[MessageStatus]) -> Iterator[Step]:
+        """Yield a warning for each of these messages that has failed or has run nothing, up to `WARNINGS_MAX`."""
+        problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
+        yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
+        if next(problems, None) is not None:
+            yield Step(ADVICE, "warning: further messages also failed or ran nothing")
+
     def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[MessageStatus] = ()) -> Iterator[Step]:
-        """Yield a warning for each failed job of a transaction or delivery, and of its `messages`."""
+        """Yield a warning for each failed job of a transaction, and of its `messages`."""
         for problem in job_problems(self._client, self._abis, shard, receipt, messages):
             yield Step(ADVICE, f"warning: {problem}")
 
@@ -280,7 +324,7 @@ class TransactionTracker:
         return delivered
 
     def _report_delivery(self, delivered: DeliveredMessage, shard: int) -> Iterator[Step]:
-        """Yield the step that describes a message's delivery on `shard`, and a warning for each of its failed jobs."""
+        """Yield the step that describes a message's delivery on `shard`."""
         message, delivery = delivered
         hash = delivery.transaction_hash
         number = int(delivery.block.number)
@@ -302,7 +346,6 @@ class TransactionTracker:
             details |= {"reason": reason_of(self._client, delivered, self._abis), "revert_data": delivery.revert_data}
         text = f"{what} on shard {shard} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {hash}"
         yield Step(called if delivery.has_succeeded else failed, text, details)
-        yield from self._report_jobs(shard, receipt)
 
     def _follow_refund(self, call: DeliveredMessage) -> Iterator[Step]:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
@@ -318,7 +361,7 @@ class TransactionTracker:
     def _follow_return(self, delivery: Delivery) -> Generator[Step, None, DeliveredMessage | None]:
         """Follow the reply (a refund or result) that a call's delivery has sent. Return the reply, or None if there is none."""
         receipt = ShardClient(self._client, self._request.to_shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
-        ids = list(filter(None, map(sent_id, receipt["logs"])))
+        ids = _sent_ids(receipt)
         if not ids:
             return None
         # The protocol's own message is always the last one sent.

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from primitives.api.message_status import MessageStatus
 from shardnet.client.abis import Abis
-from shardnet.client.abis.adapters import JOB_FAILED
+from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
 from shardnet.client.api.messages import get_message
 from shardnet.client.api.network import get_shard_count
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
@@ -112,8 +112,13 @@ class MessageWaiter:
         return True
 
 
+def mentions_jobs(receipt: Json) -> bool:
+    """Return whether a transaction may have queued a job, or failed to run one."""
+    return any(log["topics"][:1] in ([JOB_QUEUED], [JOB_FAILED]) for log in receipt.get("logs", ()))
+
+
 def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[MessageStatus] = ()) -> list[str]:
-    """Return a sentence for each job that has failed so far, of a transaction or delivery and of its `messages`. This does not wait."""
+    """Return a sentence for each job that has failed so far, of a transaction and of its `messages`. This does not wait."""
     # These checks keep other transactions from loading the adapters' code and the project's ABIs.
     may_be_carried = any(each.sender == each.to and each.data.startswith(_ARRIVE) for each in messages)
     if not may_be_carried and not any(log["topics"][:1] == [JOB_FAILED] for log in receipt.get("logs", ())):

@@ -136,6 +136,13 @@ def test_send_trace_exits_with_1_only_if_the_job_fails(dispatch, gas):
     assert "the transaction succeeded, but a job failed" in printed.err
 
 
+def test_wait_finalized_exits_with_1_only_if_the_job_fails(dispatch):
+    dispatch(Mode.ACCEPT, "--wait", "finalized", gas=3_000_000)
+    printed = dispatch(Mode.REVERT, "--wait", "finalized", gas=3_000_000, code=1)
+    assert "failed on shard 1 (Refused())" in printed.err
+    assert "the transaction succeeded, but a job failed" in printed.err
+
+
 @pytest.mark.parametrize(
     ("name", "states"),
     [("undelivered_message", ["undelivered"]), ("resent_message", []), ("blocked_job", ["blocked"]), ("oft_transfer_that_is_retried", [])],

@@ -48,7 +48,7 @@ def calling(
 
     def receipt(name: str) -> dict[str, Any]:
         found = {"blockNumber": "0x5", "blockHash": HASH, "status": "0x1", "gasUsed": "0x5208", "effectiveGasPrice": hex(10**9)}
-        return found | {"logs": logs or []}
+        return found | {"transactionHash": name, "logs": (logs or []) if name == DELIVERED else []}
 
     return client(
         eth_getStorageAt=storage,

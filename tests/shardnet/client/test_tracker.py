@@ -24,6 +24,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HASH, DELIVERED = "0x" + "aa" * 32, "0x" + "bb" * 32
 REF = {"number": "0x7", "hash": "0x" + "cc" * 32}
+RECEIPT = {"blockNumber": "0x5", "blockHash": HASH, "status": "0x1", "gasUsed": "0x5208"}
 TO = TEST_ACCOUNTS[1].address.lower()
 
 
@@ -56,7 +57,7 @@ def client(**answers: Any) -> FakeClient:
         "eth_getBlockByNumber": lambda *a: REF | {"baseFeePerGas": hex(7)},
         "eth_sendRawTransaction": lambda raw: HASH,
         "txpool_contentFrom": lambda sender: {"pending": {}, "queued": {}},
-        "eth_getTransactionReceipt": lambda hash: {"blockNumber": "0x5", "blockHash": HASH, "status": "0x1", "gasUsed": "0x5208"},
+        "eth_getTransactionReceipt": lambda hash: RECEIPT | {"transactionHash": hash},
     }
     return FakeClient(usual | answers)
 

@@ -70,11 +70,11 @@ def test_trace_shows_why_a_transaction_was_not_sent(command: Command) -> None:
     assert "nothing was sent" in err
 
 
-@pytest.mark.parametrize("wait", ["included", "finalized"])
-def test_trace_does_not_wait_for_held_messages(network: Network, command: Command, wait: str) -> None:
+@pytest.mark.parametrize(("wait", "code"), [("included", 0), ("finalized", 1)])
+def test_trace_does_not_wait_for_held_messages(network: Network, command: Command, wait: str, code: int) -> None:
     network.client.call("dev_holdMessages", True)
     try:
-        out, err = command(*SEND, 1, "--value", 1, "--to-shard", 1, "--wait", wait, "--trace")
+        out, err = command(*SEND, 1, "--value", 1, "--to-shard", 1, "--wait", wait, "--trace", code=code)
     finally:
         network.client.call("dev_holdMessages", False)
     assert "transfer to shard 1, held" in out

@@ -225,13 +225,26 @@ def test_send_and_dry_run_name_an_inner_call_that_ran_out_of_gas(command, option
     assert "out of gas" not in command(*sending, "--data", "0x01", code=1)
 
 
-def test_wait_finalized_leaves_the_messages_of_a_contract_to_trace_as_its_help_says(network: Network, command) -> None:
+def test_wait_finalized_fails_if_a_message_of_the_contract_does(network: Network, command) -> None:
+    purchase = ("send", "--from", 0, "--to", SHOP, "--wait", "finalized")
+    text = command(*purchase, "--value", 4.1, "buy", 4, code=1)
+    assert "warning: the call failed on shard 1 (reverted: SoldOut(4, 3))" in text
+    assert "the transaction succeeded, but a message failed: " in text
+    assert "warning" not in command(*purchase, "--value", 1.1, "buy", 1)
+
+
+def test_wait_finalized_fails_if_the_called_contract_sends_a_message_that_does(network: Network, command) -> None:
+    network.shards[0].call("dev_setCode", NOBODY, "0x5f5ffd")
+    relayed = ("--to", TWICE, "--to-shard", 1, "--gas", 1_000_000, "--value", 1, "--data", message(NOBODY, 60_000, shard=0).hex())
+    text = command("send", "--from", 0, *relayed, "--wait", "finalized", code=1)
+    assert "the call succeeded on shard 1" in text
+    assert "the transaction succeeded, but 2 messages failed: " in text
+
+
+def test_held_message_is_not_finalized(network: Network, command) -> None:
     network.client.call("dev_holdMessages", True)
-    text = command("send", "--from", 0, "--to", SHOP, "--value", 1.1, "buy", 1, "--wait", "finalized")
-    assert ("recorded in a final beacon block" in text, "the message is held" in text) == (True, True)
-    told = " ".join(command("send", "--help").split())
-    assert "With --to-shard, finalized also waits for the delivery" in told
-    assert "To wait for the messages that a contract sends, add --trace." in told
+    text = command("send", "--from", 0, "--to", SHOP, "--value", 1.1, "buy", 1, "--wait", "finalized", code=1)
+    assert "a message is held: release with dev_holdMessages(false)" in text
 
 
 def flood(network: Network, sender: str, accepted: int) -> tuple[object, ...]:
@@ -265,7 +278,7 @@ def test_incomplete_dry_run_is_no_success(network: Network, command, monkeypatch
 def test_failure_that_the_tree_leaves_out_gets_its_own_command(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mined, "MESSAGES_MAX", 1)
     text = command(*flood(network, TWICE, 1), "--trace", code=1)
-    hidden = text.partition("a message failed: the tree is incomplete, so run ")[2].partition(" trace ")[2][:66]
+    hidden = text.partition("a message failed: the tree is incomplete, but ")[2].partition(" trace ")[2][:66]
     assert ("reverted" in text, "reverted" in command("trace", hidden)) == (False, True)
 
 
