@@ -14,13 +14,13 @@ from primitives.settings.phrases import is_phrase
 from primitives.support.texts import decode_leniently
 from shardnet.client.hints import DEFAULT_FOLDER
 from shardnet.client.rpc import Client
-from shardnet.cluster.accounts.choosing import accounts_of
+from shardnet.cluster.accounts.choosing import MNEMONIC_VARIABLE as MNEMONIC_VARIABLE
+from shardnet.cluster.accounts.choosing import accounts_of, reject_empty_mnemonic
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded, own_accounts
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.ownership import fetch_genesis_root, is_genesis_of
 from shardnet.dev.discovery import find_dev
 
-MNEMONIC_VARIABLE = "SHARDNET_MNEMONIC"
 MNEMONIC_BYTES_MAX = 16 * 1024
 PADDED_PHRASE_CHARACTERS = 1024
 """If a phrase and white space fill this many characters, the rest of the file is ignored."""
@@ -77,6 +77,8 @@ def _find_accounts(folder: object, url: object) -> Accounts:
     layout = Layout(folder if isinstance(folder, Path) else DEFAULT_FOLDER)
     if isinstance(url, str):
         stored = own_accounts(layout) if layout.accounts.exists() and _serves(url, layout) else None
+        if stored is None:
+            reject_empty_mnemonic()
         return stored if stored is not None and stored.mnemonic else _from_variable() or stored or PUBLIC
     if not isinstance(folder, Path) or running_dev(folder) is not None:
         return PUBLIC

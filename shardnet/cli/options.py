@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable
 from decimal import Decimal, InvalidOperation, localcontext
 from functools import reduce
@@ -18,7 +19,7 @@ from primitives.forks import FORKS, OSAKA
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
 from primitives.rules import NEWEST
 from primitives.settings.message_limit import DEFAULTS_TEXT, check_messages
-from primitives.support.texts import printable
+from primitives.support.texts import decode_leniently, printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
 from shardnet.cli.option_types import Float
@@ -33,6 +34,8 @@ from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 URL_CHARACTERS_MAX = 8192
+KEY_VARIABLE = "SHARDNET_KEY"
+KEY_FILE_BYTES_MAX = 1024
 
 
 def url_or_file(context: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
@@ -41,9 +44,12 @@ def url_or_file(context: click.Context, parameter: click.Parameter, value: str |
         return value
     try:
         with open(value[1:], encoding="utf-8-sig", errors="replace") as file:
-            return file.read(URL_CHARACTERS_MAX).strip()
+            url = file.read(URL_CHARACTERS_MAX).strip()
     except OSError as error:
         raise click.BadParameter(f"cannot read {value[1:]} ({error.strerror}): name a file that holds the URL") from error
+    if "/" not in url:  # The content is not quoted, because the file may be that of a key.
+        raise click.BadParameter(f"{value[1:]} holds no URL: name a file with one line such as http://HOST:PORT")
+    return url
 
 
 def stacked(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
@@ -327,7 +333,7 @@ class ContractType(AddressType):
 
 
 class SenderType(click.ParamType[str]):
-    """Option type for a secret key or the number of a test account. Converts it to a hexadecimal key."""
+    """Option type for a private key or the number of a test account, or `@FILE` with either. Converts it to a hexadecimal key."""
 
     name = "key|index"
 
@@ -335,6 +341,9 @@ class SenderType(click.ParamType[str]):
         from coincurve import PrivateKey
 
         text = str(value)
+        is_file = text.startswith("@")
+        if is_file:
+            text = self._read(text[1:], param, ctx)
         if (account := _named_account(text)) is not None:
             if not account.key:
                 self.fail(f"this folder lacks the key of account {text}: set {MNEMONIC_VARIABLE} to the network's mnemonic", param, ctx)
@@ -347,8 +356,32 @@ class SenderType(click.ParamType[str]):
         if len(key) != 32:
             # Do not echo the value: a mistyped key is still a secret.
             shown = text if text.isdecimal() and len(text) < 10 else "this"
-            self.fail(f"{shown} is neither a secret key (0x and 64 hex digits) nor the number of a test account, 0 to 9", param, ctx)
+            if is_file:
+                shown = "the file's content"
+            self.fail(f"{shown} is neither a private key (0x and 64 hex digits) nor the number of a test account, 0 to 9", param, ctx)
         return "0x" + key.hex()
+
+    def _read(self, path: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        try:
+            # The shell does not expand a ~ that follows the @.
+            with open(os.path.expanduser(path), "rb") as file:
+                return decode_leniently(file.read(KEY_FILE_BYTES_MAX)).strip()
+        except OSError as error:
+            # The name is not quoted, because it may be the key itself.
+            self.fail(f"the key's file cannot be read ({error.strerror}): write @ and the path of a file", param, ctx)
+
+
+class _KeyOption(click.Option):
+    """An option that rejects an empty variable. Click would use the default, which is an account whose key everybody knows."""
+
+    def resolve_envvar_value(self, ctx: click.Context) -> str | None:
+        if os.environ.get(KEY_VARIABLE) == "":
+            raise click.UsageError(f"{KEY_VARIABLE} is empty: set it to a private key or @FILE, or unset it", ctx)
+        return super().resolve_envvar_value(ctx)
+
+    def get_error_hint(self, ctx: click.Context | None) -> str:
+        is_variable = ctx is not None and ctx.get_parameter_source(self.name) is ParameterSource.ENVIRONMENT
+        return KEY_VARIABLE if is_variable else "'--from'"
 
 
 ADDRESS = AddressType()
@@ -358,6 +391,13 @@ SENDER = SenderType()
 TOKENS = Tokens()
 AMOUNT = Coins(allows_zero=False)
 SHARD = click.IntRange(0, SHARDS_MAX - 1)
+
+
+def key_option(role: str = "Sender", *, default: str | None = None, name: str = "key") -> Callable[[Command], Command]:
+    """Return the option --from, which gives the private key of `role`. Without a default, the option or its variable is required."""
+    presence: dict[str, Any] = {"required": True} if default is None else {"default": default, "show_default": True}
+    help = f"{role}: a private key, @FILE with one, the number of a test account, or faucet."
+    return click.option("--from", name, cls=_KeyOption, type=SENDER, envvar=KEY_VARIABLE, show_envvar=True, help=help, **presence)
 
 
 def shard_of_url(help: str, flag: str = "--shard") -> Callable[[Command], Command]:

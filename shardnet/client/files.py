@@ -1,13 +1,15 @@
-"""Atomic, durable writes of small files, for commands and applications."""
+"""Atomic, durable writes of small files, for commands and applications. It also keeps secret files out of Git."""
 
 from __future__ import annotations
 
 import errno
 import fcntl
 import os
+import re
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from primitives.errors import UserError
@@ -43,6 +45,25 @@ def create_file(path: Path, text: str, mode: int = 0o644) -> None:
     except BaseException:
         path.unlink(missing_ok=True)
         raise
+
+
+def ignore_in_git(path: Path) -> None:
+    """Keep Git from staging the file or folder `path`, by listing it in the `.gitignore` beside it. Call this before writing a secret.
+
+    The parent folder may be the user's, so the rule matches nothing else, and an existing `.gitignore` is only appended to.
+    """
+    file = path.parent / ".gitignore"
+    old = os.fsdecode(file.read_bytes()) if file.exists() else ""
+    rule = "/" + re.sub(r"[\\*?\[ ]", r"\\\g<0>", path.name).replace("\n", "?")
+    is_ignored = False
+    for line in old.splitlines():  # The last rule that matches decides.
+        if line == rule or fnmatchcase(path.name, line.removeprefix("!").removeprefix("/")):
+            is_ignored = not line.startswith("!")
+    if not is_ignored:
+        separator = "\n" if old and not old.endswith("\n") else ""
+        with file.open("ab") as output:
+            output.write(os.fsencode(f"{separator}{rule}\n"))
+        sync(file)
 
 
 def sync(path: Path) -> None:

@@ -12,7 +12,7 @@ from primitives.errors import UserError
 from primitives.support.stored_values import from_json
 from primitives.support.texts import read_text
 from shardnet.client.endpoints import public_url
-from shardnet.client.files import replace_file
+from shardnet.client.files import ignore_in_git, replace_file
 from shardnet.client.hints import shell_word
 
 FILE = "bridge.json"
@@ -61,7 +61,9 @@ def write_settings(folder: Path, settings: Settings) -> None:
     """Write the settings to a file that only its owner can read. Keep an unreadable earlier file as `DAMAGED_FILE`."""
     try:
         folder.mkdir(parents=True, exist_ok=True)
+        ignore_in_git(folder / FILE)
         if (folder / FILE).is_file() and read_settings(folder) is None:
+            ignore_in_git(folder / DAMAGED_FILE)
             (folder / FILE).replace(folder / DAMAGED_FILE)
         replace_file(folder / FILE, msgspec.json.encode(settings).decode(), mode=0o600)
     except OSError as error:

@@ -18,12 +18,13 @@ from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, shard_of_url
+from shardnet.cli.options import ADDRESS, COINS, SHARD, abi_paths, key_option, on_network, open_client, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.abis import Abis
 from shardnet.client.abis.examples import with_example_last
 from shardnet.client.abis.signatures import BadCall
+from shardnet.client.api.network import is_rollup
 from shardnet.client.api.parameters import get_parameters
 from shardnet.client.hints import own_command
 from shardnet.client.outbox import GAS_MIN, Call
@@ -62,7 +63,7 @@ class DataType(click.ParamType[bytes]):
 
 @click.command(cls=CommandWithValues, epilog="Example: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1 --wait finalized")
 @click.argument("arguments", metavar="[ADDRESS] [FUNCTION [ARGS]...]", nargs=-1)
-@click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+@key_option()
 @click.option("--to", type=ADDRESS, help="Address, or number of a test account, in place of ADDRESS.")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins, like 1.5.")
 @shard_of_url("Shard of the sender.")
@@ -78,10 +79,7 @@ class DataType(click.ParamType[bytes]):
 @full_option
 @fold_inbox_option
 @abi_paths
-@wait_option(
-    "With --to-shard, finalized also waits for the delivery of that transfer or call. "
-    "To wait for the messages that a contract sends, add --trace."
-)
+@wait_option("finalized also waits for all messages and jobs that the transaction causes.")
 @timeout_option
 @on_network
 @sends()
@@ -124,8 +122,8 @@ def send(
     With --callback-gas, which is meant for contracts, the call's result is sent back to the sender. Only 25% extra fee is then attached.
     On networks with version 1 of the rules, the contract keeps that extra fee.
 
-    With --dry-run, a call may omit --gas, and then gets the most that the network allows. With --dry-run or --trace, the exit code is 1
-    if any part fails. It is also 1 if a dry run cannot simulate every message.
+    With --dry-run, a call may omit --gas, and then gets the most that the network allows. With --dry-run, --trace or --wait
+    finalized, the exit code is 1 if any part fails. It is also 1 if a dry run cannot simulate every message.
     """
     form = TreeFormat(as_json, full, fold_inbox)
     if (full or fold_inbox) and not (trace or dry_run):
@@ -149,6 +147,8 @@ def send(
     if call is not None and finds_gas:
         call = replace(call, gas=int(get_parameters(client).receipt_gas_max))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
+    if rpc is not None and shard != 0 and is_rollup(client):  # A sequencer never serves its chain as shard 0.
+        request = replace(request, chain="the rollup")
     decodes_example = not as_json and (trace or dry_run or is_by_name(words))
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
     if not allow_loss:

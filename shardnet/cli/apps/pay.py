@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from shardnet.cli.option_types import Host
-from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_of_url
+from shardnet.cli.options import AMOUNT, COINS, SHARD, key_option, on_network, open_client, print_json, reporter, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 STOP_TIMEOUT_SECONDS = 5.0
 """Time to wait for each background thread at exit. Abandoning a thread is safe: a transaction that it has sent is still mined."""
-_KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+_KEY = key_option("Account")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address to listen on.")
 _SHARD = shard_of_url("Shard where the account has its coins.")

@@ -14,7 +14,7 @@ from primitives.api.placement import ContractPair, PlacementAdvice, ShardChoice,
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, CONTRACT, key_option, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.api.placement import advise_placement
@@ -170,7 +170,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.option("--asset", "assets", type=CONTRACT, multiple=True, help="A token to take along, besides those that the contracts use.")
 @click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
 @click.option("--allow-loss", is_flag=True, help="Move even if the contracts hold tokens that cannot follow them.")
-@click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
+@key_option("Owner and creator")
 @click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
 @click.option("--timeout", type=FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
 @on_network

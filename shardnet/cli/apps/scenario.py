@@ -14,7 +14,7 @@ import click
 from primitives.errors import InvalidConfig
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import timeout_option
-from shardnet.cli.options import SENDER, as_json, on_network, open_client, print_json
+from shardnet.cli.options import as_json, key_option, on_network, open_client, print_json
 
 if TYPE_CHECKING:
     from shardnet.apps.scenarios.playing import Outcome, PlayOptions
@@ -69,14 +69,7 @@ def list_scenarios(name: str | None, as_json: bool) -> None:
 @click.option("--chart", type=FILE, metavar="FILE", help="With --compare, also draw the results as SVG.")
 @click.option("--load", type=click.IntRange(1, LOAD_MAX), help="Number of concurrent plays on each shard.  [default: once]")
 @click.option("--seed", type=click.IntRange(0, 2**32 - 1), default=1, show_default=True, help="Seed of all random choices.")
-@click.option(
-    "--from",
-    "key",
-    type=SENDER,
-    default="faucet",
-    show_default=True,
-    help="Account that pays the actors: faucet, the number of a test account, or a secret key.",
-)
+@key_option("Account that pays the actors", default="faucet")
 @click.option("--yes", is_flag=True, help="Do not ask before a validator is slashed.")
 @timeout_option
 @on_network

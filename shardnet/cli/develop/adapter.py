@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from shardnet.cli.accounts.send import timeout_option
-from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
+from shardnet.cli.options import COINS, key_option, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement, adapter_text
@@ -17,7 +17,7 @@ from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement
 @click.argument("standard", type=click.Choice(STANDARDS, case_sensitive=False))
 @click.option("--strict", is_flag=True, help="Deploy the strict adapter, which behaves as the published contracts do.")
 @click.option("--relayer-gas", is_flag=True, help="With --strict, deploy the mailbox whose jobs get the gas of Hyperlane's relayer.")
-@click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
+@key_option("Account that pays", default="0")
 @click.option("--pool", type=COINS, default=str(POOL_COINS), show_default=True, help="Coins that each shard's pool is filled up to.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")
 @timeout_option

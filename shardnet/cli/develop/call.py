@@ -37,10 +37,10 @@ def _block(context: click.Context, parameter: click.Parameter, text: str) -> str
 
 
 def _caller(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
-    """Return the address for --from. It also takes a secret key, as in `send`, which an error must not echo."""
+    """Return the address for --from. It also takes a private key or `@FILE`, as in `send`."""
     if text is None:
         return None
-    is_key = len(text) > 50
+    is_key = len(text) > 50 or text.startswith("@")
     return address_of(SENDER.convert(text, parameter, context)) if is_key else ADDRESS.convert(text, parameter, context)
 
 

@@ -13,7 +13,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.abi_loading import read_abis
 from shardnet.cli.accounts.send import timeout_option
-from shardnet.cli.options import SENDER, abi_paths, on_network, open_client, print_json
+from shardnet.cli.options import abi_paths, key_option, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 
@@ -36,7 +36,7 @@ def _ids(context: click.Context, parameter: click.Parameter, texts: tuple[str, .
 @click.option(
     "--gas", type=click.IntRange(1, _GAS_MAX), help="The least gas for each application, in this retry only.  [default: the job's own]"
 )
-@click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
+@key_option("Account that pays", default="0")
 @abi_paths
 @timeout_option
 @on_network

@@ -19,3 +19,8 @@ def get_network_settings(rpc: Caller) -> NetworkSettings:
 def get_shard_count(rpc: Caller) -> int:
     """Return the number of shards."""
     return int(read(rpc, "shard_getNetwork", NetworkSize).shard_count)
+
+
+def is_rollup(rpc: Caller) -> bool:
+    """Return whether the server is a rollup's sequencer, which presents itself as a network without validators."""
+    return not get_network(rpc).beacon.committee

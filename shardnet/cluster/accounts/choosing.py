@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from primitives.settings.public_phrases import REFUSED_PHRASES
 from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
+
+MNEMONIC_VARIABLE = "SHARDNET_MNEMONIC"
 
 
 def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
@@ -51,8 +54,18 @@ def choose_accounts(layout: Layout | None, mnemonic: str | None, funding: Path |
         problem = f"the network in {layout.folder} has its own mnemonic, but {layout.accounts} is missing"
         raise StartupRefused(f"{problem}: give --mnemonic, or choose another folder for a network with public accounts")
     else:
+        reject_empty_mnemonic()
         return None
     return replace(accounts, funded=funded)
+
+
+def reject_empty_mnemonic() -> None:
+    """Raise `InvalidConfig` if the mnemonic's variable is set but empty, as a missing file or CI secret leaves it.
+
+    Call this before falling back to the public accounts, which is not what somebody who sets the variable wants.
+    """
+    if os.environ.get(MNEMONIC_VARIABLE) == "":
+        raise InvalidConfig("", f"{MNEMONIC_VARIABLE} is empty: set it to a secret mnemonic, or unset it to use the public test accounts")
 
 
 def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) -> Accounts | None:

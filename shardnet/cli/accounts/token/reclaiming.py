@@ -10,7 +10,7 @@ import click
 from primitives.errors import UserError
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.accounts.token.shared import incomplete_notice, token_steps
-from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, shard_of_url
+from shardnet.cli.options import ADDRESS, CONTRACT, SHARD, key_option, on_network, open_client, print_json, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @click.command(epilog="Example: shardnet token reclaim 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to-shard 1")
 @click.argument("contract", metavar="TOKEN", type=CONTRACT)
-@click.option("--from", "key", type=SENDER, required=True, help="Secret key or number of the test account that pays the fee.")
+@key_option("Account that pays the fee")
 @click.option("--owner", type=ADDRESS, help="Account that sent the tokens, and gets them back. The default is that of --from.")
 @shard_of_url("Shard that the tokens left.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard on which they failed to arrive.")

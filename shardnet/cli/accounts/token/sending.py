@@ -13,7 +13,7 @@ from shardnet.cli.accounts.recipients import allow_loss_option, require_no_contr
 from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
 from shardnet.cli.accounts.token.twins import require_equal_copies
-from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
+from shardnet.cli.options import ADDRESS, CONTRACT, SHARD, TOKENS, key_option, on_network, open_client, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @click.command(epilog="Example: shardnet token send 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to 1 --amount 2.5 --to-shard 1")
 @click.argument("contract", metavar="TOKEN", type=CONTRACT)
-@click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+@key_option()
 @click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
 @click.option("--amount", "--value", type=TOKENS, metavar="TOKENS", help="Amount, like 1.5.")
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")

@@ -19,6 +19,7 @@ from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
 from tests.shardnet.apps.rollup.node import DirectSettlement, Node, secret
 from tests.shardnet.beacon_results import parameters_result
+from tests.shardnet.cli.test_commands import run
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
@@ -113,6 +114,14 @@ async def test_sequencer_reports_its_parameters_without_versions(lab, tmp_path):
     async with Running(lab, tmp_path) as running:
         parameters = await running.ask("beacon_getParameters")
     assert ("genesisRoot" in parameters, "activeVersion" in parameters) == (True, False)
+
+
+async def test_send_calls_the_chain_a_rollup(lab, tmp_path, capsys):
+    async with Running(lab, tmp_path) as running:
+        await running.until(lambda balance: int(balance, 16), "eth_getBalance", "0x" + address(USER).hex(), "latest")
+        words = ("send", "--from", secret(USER), "--to", "0x" + address(9).hex(), "--value", 1, "--rpc", running.client.url)
+        assert await trio.to_thread.run_sync(run, *words) == 0
+    assert "sent to the rollup" in capsys.readouterr().out
 
 
 async def test_sequencer_refuses_oversized_and_underpriced_transactions(lab, tmp_path):

@@ -160,6 +160,7 @@ def test_deposit_below_the_grown_minimum_sends_nothing_and_names_an_amount_that_
     assert "the maximum commission is now 30 %" in capsys.readouterr().err
     assert (keys.exists(), dev("eth_getTransactionCount", SENDER, "pending")) == (False, nonce)
     assert run(*deposit, refusal.split()[-1], "--commission", 30) == 0
+    assert (tmp_path / ".gitignore").read_text() == "/keys.json\n"
 
 
 @pytest.mark.long
