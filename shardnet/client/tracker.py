@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any, TypeVar
@@ -16,7 +15,7 @@ from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
-from shardnet.client.api.messages import get_each_message, get_messages, simulate_transaction
+from shardnet.client.api.messages import get_messages, simulate_transaction
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -44,11 +43,10 @@ from shardnet.client.sender import (
     request_grant,
     wait_for_grant,
 )
-from shardnet.client.sent.guard import handling, waiting_until
+from shardnet.client.sent.guard import waiting_until
 from shardnet.client.traces.calls import from_hex
-from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
-from shardnet.client.traces.waiting import job_problems, mentions_jobs
+from shardnet.client.traces.waiting import job_problems, mentions_jobs, own_messages, sent_ids
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
@@ -75,10 +73,6 @@ def run_steps(steps: Iterable[object]) -> None:
     """Run a generator of progress steps, such as `TransactionTracker.steps`, to its end without showing them."""
     for _ in steps:
         pass
-
-
-def _sent_ids(receipt: dict[str, Any]) -> list[str]:
-    return list(filter(None, map(sent_id, receipt.get("logs", ()))))
 
 
 def _held_notice(message: MessageStatus | None) -> str | None:
@@ -196,9 +190,9 @@ class TransactionTracker:
         yield Step("finalized", f"block {number} of {request.source} is recorded in a final beacon block", {"block": number})
         if not request.follows_messages:
             return
-        if _sent_ids(receipt):
+        if sent_ids(receipt):
             yield Step(ADVICE, self._trace_hint(transaction_hash))
-        if _sent_ids(receipt) or mentions_jobs(receipt):
+        if sent_ids(receipt) or mentions_jobs(receipt):
             yield from self._follow_aftermath(receipt)
 
     def _follow_aftermath(self, receipt: dict[str, Any]) -> Iterator[Step]:
@@ -208,7 +202,7 @@ class TransactionTracker:
         aftermath = Aftermath(self._client, self._abis(), self._request.shard, receipt, needs_finality=True)
         aftermath.messages.wait(self._deadline)
         if self._request.shard == self._request.to_shard:  # Otherwise the steps have described the message.
-            yield from self._report_problems(self._own_messages(receipt))
+            yield from self._report_problems(own_messages(self._client, receipt))
         notices = [*(f"warning: {problem}" for problem in aftermath.jobs.problems()), *aftermath.held_notices()]
         yield from (Step(ADVICE, notice) for notice in notices)
         aftermath.require_finished(self._timeout)
@@ -238,10 +232,10 @@ class TransactionTracker:
         if not request.follows_messages:
             return
         is_direct = request.shard != request.to_shard
-        if not is_direct and (request.through is not None or not _sent_ids(receipt)):
+        if not is_direct and (request.through is not None or not sent_ids(receipt)):
             yield from self._report_jobs(request.shard, receipt)
             return
-        messages = self._own_messages(receipt)
+        messages = own_messages(self._client, receipt)
         yield from self._report_problems(messages)
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
@@ -253,14 +247,6 @@ class TransactionTracker:
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
         elif held is None:
             yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
-
-    def _own_messages(self, receipt: dict[str, Any]) -> list[MessageStatus]:
-        """Return the messages that the transaction itself has sent, as far as the node reports them."""
-        messages: list[MessageStatus] = []
-        with suppress(CallRefused), handling(CallRefused):
-            messages += get_messages(self._client, receipt["transactionHash"])
-            messages += get_each_message(self._client, _sent_ids(receipt)[len(messages) :])
-        return messages
 
     def _trace_hint(self, transaction_hash: str) -> str:
         return f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them"
@@ -361,7 +347,7 @@ class TransactionTracker:
     def _follow_return(self, delivery: Delivery) -> Generator[Step, None, DeliveredMessage | None]:
         """Follow the reply (a refund or result) that a call's delivery has sent. Return the reply, or None if there is none."""
         receipt = ShardClient(self._client, self._request.to_shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
-        ids = _sent_ids(receipt)
+        ids = sent_ids(receipt)
         if not ids:
             return None
         # The protocol's own message is always the last one sent.

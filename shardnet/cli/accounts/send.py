@@ -147,13 +147,17 @@ def send(
     if call is not None and finds_gas:
         call = replace(call, gas=int(get_parameters(client).receipt_gas_max))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
-    if rpc is not None and shard != 0 and is_rollup(client):  # A sequencer never serves its chain as shard 0.
-        request = replace(request, chain="the rollup")
     decodes_example = not as_json and (trace or dry_run or is_by_name(words))
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
     if not allow_loss:
         request = checked_request(client, request, output_abis)
-    return _run(client, request, timeout, form, output_abis, dry_run=dry_run, trace=trace)
+    return _run(client, _with_chain_name(client, request), timeout, form, output_abis, dry_run=dry_run, trace=trace)
+
+
+def _with_chain_name(client: Client, request: TransactionRequest) -> TransactionRequest:
+    """Return `request` with the name of its chain, if that is a rollup. A sequencer is given by URL, and never serves shard 0."""
+    may_be_rollup = client.place.url is not None and request.shard != 0
+    return replace(request, chain="the rollup") if may_be_rollup and is_rollup(client) else request
 
 
 def _run(

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from primitives.api.message_status import MessageStatus
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
-from shardnet.client.api.messages import get_message
+from shardnet.client.api.messages import get_each_message, get_message, get_messages
 from shardnet.client.api.network import get_shard_count
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
@@ -36,7 +36,7 @@ class MessageWaiter:
         self._client = client
         self._needs_finality = needs_finality
         self._shard_count = get_shard_count(client)
-        self.pending = deque(_sent_by(receipt))
+        self.pending = deque(sent_ids(receipt))
         """The ids of the messages that are neither delivered nor held."""
         self.held = 0
         """Number of messages that a development chain holds back. Only the user can release them."""
@@ -72,7 +72,7 @@ class MessageWaiter:
         self.pending.extend(copies)
         for shard, receipt in attempts:
             if self._jobs.note_receipt(shard, receipt):
-                self.pending.extend(_sent_by(receipt))
+                self.pending.extend(sent_ids(receipt))
                 self.unfinal += [(shard, int(receipt["blockNumber"], 16))] if self._needs_finality else []
         self.unfinal = [(shard, number) for shard, number in self.unfinal if self._final_block(shard) < number]
         return not (attempts or copies or self.unfinal or self._jobs.count("due"))
@@ -108,7 +108,7 @@ class MessageWaiter:
             self.failed.append(name)
         # A job's attempt may have been seen before its message.
         if self._jobs is None or self._jobs.note_receipt(shard, receipt):
-            self.pending.extend(_sent_by(receipt))
+            self.pending.extend(sent_ids(receipt))
         return True
 
 
@@ -135,5 +135,15 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
     return list(jobs.problems())
 
 
-def _sent_by(receipt: Json) -> Iterator[str]:
-    return filter(None, map(sent_id, receipt["logs"]))
+def sent_ids(receipt: Json) -> list[str]:
+    """Return the ids of the messages that a transaction or delivery has sent."""
+    return list(filter(None, map(sent_id, receipt.get("logs", ()))))
+
+
+def own_messages(client: Client, receipt: Json) -> list[MessageStatus]:
+    """Return the messages that a transaction itself has sent, as far as the node reports them."""
+    messages: list[MessageStatus] = []
+    with suppress(CallRefused), handling(CallRefused):
+        messages += get_messages(client, receipt["transactionHash"])
+        messages += get_each_message(client, sent_ids(receipt)[len(messages) :])
+    return messages
