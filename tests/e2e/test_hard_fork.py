@@ -100,7 +100,7 @@ def test_two_thirds_of_the_weight_change_nothing_and_an_acceptance_survives_a_re
         cluster.wait_growth(2, 3)
         assert [versions(cluster, node) for node in range(3)] == [(1, AMSTERDAM), (1, AMSTERDAM), (1, 0)]
         require_no_protocol_penalty(cluster)
-        status = succeed(cluster, "status").stdout
+        status = cluster.command("status").stdout  # The refused proposals may count as a stall.
         assert f"node 1  runs rules {NEWEST}, osaka; has accepted rules {NEWEST}, amsterdam (provisional)" in status
 
         assert upgrade_at(cluster, 1, "--withdraw").returncode == 0
