@@ -26,6 +26,8 @@ from shardnet.dev.database import UndoDatabase
 from shardnet.dev.network import DevNetwork
 
 _OWN_START = b'{"block":null,'
+CHAINS_FIELD = b'"shardnet"'
+"""The JSON key under which `shardnet-anvil --state` adds its chains to a dump."""
 
 
 async def load_dump(network: DevNetwork, path: Path) -> int:
@@ -66,12 +68,14 @@ def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[byte
         raise StorageFailed("shard 0 cannot be dumped, because some hashed storage keys have no known preimage: use --state") from error
 
 
-def back_up_foreign(path: Path) -> None:
-    """Copy the dump file to `<path>.bak` if another tool, such as anvil, wrote it. `--dump-state` will overwrite the original."""
+def back_up_foreign(path: Path, option: str = "--dump-state") -> None:
+    """Copy the file that `option` will overwrite to `<path>.bak`, if it holds more than the accounts that `--dump-state` writes.
+
+    That is so if another tool, such as anvil, wrote it, or if it has the chains of `shardnet-anvil --state`.
+    """
     try:
-        with path.open("rb") as file:
-            is_foreign = file.read(len(_OWN_START)) not in (b"", _OWN_START)
-        if is_foreign:
+        text = path.read_bytes()
+        if text and (not text.startswith(_OWN_START) or CHAINS_FIELD in text):
             shutil.copy(path, f"{path}.bak")
     except OSError as error:
-        raise StartupRefused(f"{path} cannot be backed up ({error.strerror}): name another file with --dump-state") from error
+        raise StartupRefused(f"{path} cannot be backed up ({error.strerror}): name another file with {option}") from error

@@ -40,7 +40,6 @@ STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
 _CHUNK_BYTES = 16 * 1024
-_REMEDY = "name another file with --state, or move this one aside to start from genesis"
 
 
 class SavedState(msgspec.Struct, frozen=True):
@@ -73,8 +72,18 @@ def _contents_bytes_max(file_bytes: int) -> int:
     return max(STATE_BYTES_MAX, EXPANSION_MAX * file_bytes)
 
 
+def encode_state(state: SavedState) -> bytes:
+    """Return the bytes of a state file."""
+    contents = msgspec.msgpack.encode(state)
+    data = zlib.compress(contents, 1)
+    # Skip compression if `StateFile.load` would mistake the result for a decompression bomb.
+    return SIGNATURE + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0))
+
+
 class StateFile:
     """Loads and saves one state file. It keeps the file locked, so that two networks cannot overwrite each other's chains."""
+
+    _remedy = "name another file with --state, or move this one aside to start from genesis"
 
     def __init__(self, path: Path, option: str = "--state") -> None:
         self._option = option
@@ -86,7 +95,7 @@ class StateFile:
 
     def load(self, settings: Settings) -> tuple[Genesis, SavedState] | None:
         """Return the saved chains, or None if the file is missing or empty. Raise StartupRefused if they conflict with `settings`."""
-        file = self.lock()
+        file = self._open()
         signature = file.read(len(SIGNATURE))
         if not signature:
             return None
@@ -96,19 +105,19 @@ class StateFile:
             saved = from_msgpack(self._decompress(file), SavedState)
             genesis = parse_genesis(saved.genesis, DevGenesis)
         except (zlib.error, ValueError) as error:
-            raise StartupRefused(f"{self._name} is damaged: {_REMEDY}") from error
+            raise StartupRefused(f"{self._name} is damaged: {self._remedy}") from error
         except InvalidGenesis as error:
-            raise StartupRefused(f"{self._name} has a genesis that this shardnet release does not support: {_REMEDY}") from error
+            raise StartupRefused(f"{self._name} has a genesis that this shardnet release does not support: {self._remedy}") from error
         parameters = genesis.parameters
         is_whole = len(saved.databases) - 1 == len(saved.pools) == parameters.shard_count
         if not (is_whole and parameters.has_edits and 0 <= saved.accounts <= ACCOUNTS_MAX):
-            raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
+            raise StartupRefused(f"{self._name} is damaged: {self._remedy}")
         ranges = (item for values in saved.databases[:-1] for item in values.items() if item[0].startswith(SKIPPED_TABLE))
         if not all(is_valid_record(key, value) for key, value in ranges):
-            raise StartupRefused(f"{self._name} is damaged (a record of skipped blocks is invalid): {_REMEDY}")
+            raise StartupRefused(f"{self._name} is damaged (a record of skipped blocks is invalid): {self._remedy}")
         nodes = (item for values in saved.databases[:-1] for item in values.items() if item[0].startswith(STATE_TABLE))
         if any(key != STATE_TABLE + keccak256(value) for key, value in nodes):
-            raise StartupRefused(f"{self._name} is damaged (a trie node or a contract's code does not match its hash): {_REMEDY}")
+            raise StartupRefused(f"{self._name} is damaged (a trie node or a contract's code does not match its hash): {self._remedy}")
         # Both the command that created the chains and one that names their present fork resume them.
         created_with = AMSTERDAM if saved.inherits_amsterdam else parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION)
         if settings.hardfork not in (None, created_with.name, saved.hardfork):
@@ -116,12 +125,12 @@ class StateFile:
             can_upgrade = any(old.name == present and new.name == settings.hardfork for old, new in combinations(FORKS, 2))
             then = f" (then `shardnet upgrade --hardfork {settings.hardfork}` changes it and keeps the chains)" if can_upgrade else ""
             raise StartupRefused(
-                f"{self._name} was saved with --hardfork {present}, not {settings.hardfork}: leave --hardfork out{then}, or {_REMEDY}"
+                f"{self._name} was saved with --hardfork {present}, not {settings.hardfork}: leave --hardfork out{then}, or {self._remedy}"
             )
         self._require_same_limit(parameters, marked_version(saved.databases[-1].get(GENESIS_KEY, b"")), settings)
         code_limit = saved.options.get("code_bytes_max")
         if not (code_limit is None or (isinstance(code_limit, int) and 0 <= code_limit <= CODE_SIZE_LIMIT_MAX)):
-            raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
+            raise StartupRefused(f"{self._name} is damaged: {self._remedy}")
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),
             ("--accounts", settings.accounts, saved.accounts),
@@ -131,12 +140,16 @@ class StateFile:
         ):
             if given not in (None, stored):
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
-                raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")
+                raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {self._remedy}")
         if contradicts_alloc(genesis, saved.resume(settings)):
             raise StartupRefused(
-                f"{self._name} was saved with other genesis accounts or another --cap-balances: leave --alloc out, or {_REMEDY}"
+                f"{self._name} was saved with other genesis accounts or another --cap-balances: leave --alloc out, or {self._remedy}"
             )
         return genesis, saved
+
+    def _open(self) -> BinaryIO:
+        """Lock the file, and return the stream of its signature and contents."""
+        return self.lock()
 
     def _require_same_limit(self, parameters: Parameters, version: int, settings: Settings) -> None:
         """Raise StartupRefused unless --rules and --messages-per-block describe genesis, or the saved block `version`."""
@@ -144,9 +157,11 @@ class StateFile:
         now = created.under(UPGRADES[version].rules_version) if version in UPGRADES else created
         if (rules := settings.rules) is not None and rules not in (created.rules, now.rules):
             then = f" (then `shardnet upgrade --rules {rules}` changes it and keeps the chains)" if rules > now.rules else ""
-            raise StartupRefused(f"{self._name} was saved with --rules {now.rules}, not {rules}: leave --rules out{then}, or {_REMEDY}")
+            raise StartupRefused(
+                f"{self._name} was saved with --rules {now.rules}, not {rules}: leave --rules out{then}, or {self._remedy}"
+            )
         if (messages := settings.messages_per_block) is not None and messages not in (created.messages, now.messages):
-            remedy = f"leave {OPTION} out{now.upgrade_hint(messages)}, or {_REMEDY}"
+            remedy = f"leave {OPTION} out{now.upgrade_hint(messages)}, or {self._remedy}"
             since = "" if now.messages == created.messages else f" (an upgrade has since raised it to {now.messages})"
             raise StartupRefused(f"{self._name} was saved with {OPTION} {created.messages}{since}, not {messages}: {remedy}")
 
@@ -156,18 +171,18 @@ class StateFile:
         try:
             yield
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError, InvalidEncoding) as error:
-            raise StartupRefused(f"{self._name} is damaged (a record of its chains is invalid): {_REMEDY}") from error
+            raise StartupRefused(f"{self._name} is damaged (a record of its chains is invalid): {self._remedy}") from error
 
     def _decompress(self, file: BinaryIO) -> bytearray:
         contents = bytearray()
         decompressor = zlib.decompressobj()
-        size_max = _contents_bytes_max(os.fstat(file.fileno()).st_size)
+        size_max = _contents_bytes_max(self._path.stat().st_size)
         while not decompressor.eof:
             if not (chunk := file.read(_CHUNK_BYTES)):
                 raise zlib.error("truncated")
             contents += decompressor.decompress(chunk)
             if len(contents) > size_max:
-                raise StartupRefused(f"{self._name} exceeds the limit of {size_max} bytes when decompressed: {_REMEDY}")
+                raise StartupRefused(f"{self._name} exceeds the limit of {size_max} bytes when decompressed: {self._remedy}")
         return contents
 
     def lock(self) -> BinaryIO:
@@ -191,10 +206,7 @@ class StateFile:
 
     def save(self, state: SavedState) -> None:
         """Write the state to the file. Raise StorageFailed if that fails."""
-        contents = msgspec.msgpack.encode(state)
-        data = zlib.compress(contents, 1)
-        # Skip compression if `load` would mistake the result for a decompression bomb.
-        self.write(SIGNATURE + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
+        self.write(encode_state(state))
 
     def write(self, data: bytes) -> None:
         """Replace the file atomically. Raise StorageFailed if that fails, in which case the file is unchanged."""
