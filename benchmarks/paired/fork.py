@@ -89,6 +89,7 @@ def measure_forks(pairs: int) -> list[Figure]:
         running_proxy(live_url, DELAY_SECONDS) as proxy,
     ):
         market = deploy_market(live, Path.cwd())
+        proxy.hides_development_chain = True
         for pair, start in [*((pair, start) for pair in range(pairs) for start in (forked_dev, forked_anvil)), (pairs - 1, forked_dev)]:
             (home := Path(folder) / str(pair)).mkdir(exist_ok=True)
             with start(proxy.url, market.block, home) as url, closing(Client(url)) as client:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import re
 import ssl
 import threading
 import time
@@ -12,6 +13,8 @@ from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import urlsplit
+
+_IDENTIFYING_METHODS = re.compile('"(web3_clientVersion|hardhat_metadata)"')
 
 
 class Proxy(ThreadingHTTPServer):
@@ -28,11 +31,15 @@ class Proxy(ThreadingHTTPServer):
         self.delay_seconds = delay_seconds
         self.requests: list[Any] = []
         """The decoded body of each request."""
+        self.hides_development_chain = False
+        """True if the target poses as a live chain, whose state a fork may cache."""
         self.intercept: Callable[[Any], tuple[int, bytes] | None] = lambda request: None
         """Returns the status and the body of a response that replaces the target's, or None."""
 
     def pass_on(self, request: object) -> bytes:
         """Return the target's response."""
+        if self.hides_development_chain:
+            request = json.loads(_IDENTIFYING_METHODS.sub('"unknown_method"', json.dumps(request)))
         with closing(http.client.HTTPConnection(self.target.netloc)) as connection:
             connection.request("POST", self.target.path or "/", json.dumps(request), {"Content-Type": "application/json"})
             return connection.getresponse().read()

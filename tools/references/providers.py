@@ -22,7 +22,7 @@ _COLUMNS = """\
 - **Passed on:** a client that requests history from before the fork gets the provider's own JSON-RPC error. Every other failure is
   error -32005, with the advice.
 
-`dev` requests a call's access list to fetch its state in one batch. That only saves time, so this request is not retried.
+With `--fork-prefetch`, `dev` requests a call's access list. That only saves time, so this request is not retried.
 
 ## The right block
 

@@ -86,11 +86,11 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     ),
     click.option("--no-storage-caching", "caches_forks", flag_value=False, default=True, help="Keep no forked state on disk."),
     click.option(
-        "--no-fork-prefetch",
+        "--fork-prefetch/--no-fork-prefetch",
         "prefetches_forks",
-        flag_value=False,
-        default=True,
-        help="Do not show calls to the forked chain to learn what they read. This takes more requests.",
+        default=False,
+        show_default=True,
+        help="Send your calls to the forked chain's provider to learn what they read. This takes fewer requests.",
     ),
 )
 

@@ -56,6 +56,19 @@ class Cache:
                 else:
                     self._on_limit("fork_file_bytes_max")
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._values
+
+    def clear(self) -> None:
+        """Delete all values, also from the file."""
+        with self._lock:
+            self._values.clear()
+            self._size_bytes = 0
+        if self._path is not None:
+            with suppress(OSError):
+                self._path.unlink()
+
     def detach(self) -> None:
         """Stop writing to the cache file. New values are kept only in memory."""
         self._path = None

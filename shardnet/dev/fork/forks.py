@@ -69,6 +69,8 @@ class Forks:
         pin, block = find_pin(provider, number, self._cache(f"url-{provider.digest}") if is_cached else None)
         # Values are not proven, so those of one provider must not outlive a change to another.
         cache = self._cache(f"{pin.chain_id}-{pin.number}-{pin.hash.hex()}-{provider.digest}" if is_cached else None)
+        if not cache.is_empty and provider.has_served and provider.is_development_chain():
+            cache.clear()
         remote = Remote(provider, pin, block, cache, self.waits, prefetches=self._settings.prefetches_forks)
         fetched = remote.fetch([f"{NONCE} {address}" for address in self._funded])
         nonces = {bytes.fromhex(address[2:]): int(fetched[f"{NONCE} {address}"], 16) for address in self._funded}

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import hashlib
+import re
 import secrets
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -24,6 +26,7 @@ HASH_TRIALS_MAX = 3
 OWN_AGENT = f"shardnet ({secrets.token_hex(4)})".encode()
 """The User-Agent of this process, by which it recognizes its own requests."""
 _DEFAULTS = Settings()
+_DEVELOPMENT_CLIENTS = re.compile("anvil|hardhat|ganache", re.IGNORECASE)
 
 Call = tuple[str, Sequence[object]]
 Check = Callable[[Call, Any], Failure | None]
@@ -52,6 +55,8 @@ class Provider:
         self.backoff_ms = FORK_BACKOFF_MS if settings.fork_backoff_ms is None else settings.fork_backoff_ms
         self.reads_by_hash = False
         """True once the provider has shown that it heeds a block hash (EIP-1898)."""
+        self.has_served = False
+        """True once the provider has returned a result. If it has not, a fork has started offline."""
         self.hash_trials_left = HASH_TRIALS_MAX
         self._retries = settings.fork_retries
         self._timeout_seconds = settings.fork_timeout_ms / 1000 if settings.fork_timeout_ms else TIMEOUT_SECONDS
@@ -59,6 +64,11 @@ class Provider:
         self._size = BatchSize()
         self._resume_at = 0.0
         """Monotonic time before which no thread may send, because of `Retry-After`."""
+
+    @property
+    def batch_calls_max(self) -> int:
+        """The number of calls that the provider is believed to accept in one request."""
+        return self._size.calls_max
 
     def send(self, calls: Calls, check: Check = _accept, *, witness: Call | None = None, has_cache: bool = False) -> list[Any]:
         """Return the results of `calls`, which have passed `check`. Raise `ProviderFailed` once a failure permits no further retry.
@@ -121,11 +131,24 @@ class Provider:
                 return outcomes + outcomes[:1] * (len(calls) - len(outcomes))
         return outcomes
 
+    def is_development_chain(self) -> bool:
+        """Request whether the chain is a development chain, on which an edit changes the state of a block but not its hash. Blocking."""
+        calls: Calls = [("web3_clientVersion", ()), ("hardhat_metadata", ())]
+        version, metadata = self.try_once(calls)
+        if isinstance(version, Failure) and version.cause.retries > 0:  # A brief fault must not pass for a live chain.
+            with suppress(ProviderFailed):
+                (version,) = self.send(calls[:1], has_cache=True)
+                (metadata,) = self.try_once(calls[1:])
+        # `up --nodes 1` has the version of an ordinary node, and a proxy in front of anvil may block the development methods.
+        return isinstance(metadata, dict) or (isinstance(version, str) and _DEVELOPMENT_CLIENTS.match(version) is not None)
+
     def _attempt(self, calls: Calls, check: Check) -> list[Any]:
         if (seconds := self._resume_at - time.monotonic()) > 0:
             time.sleep(seconds)
         outcomes = self._exchange.send(calls)
-        self._size.served(sum(not isinstance(each, Failure) for each in outcomes))
+        served = sum(not isinstance(each, Failure) for each in outcomes)
+        self._size.served(served)
+        self.has_served = self.has_served or served > 0
         wait_seconds = max((each.wait_seconds for each in outcomes if isinstance(each, Failure)), default=0.0)
         if 0 < wait_seconds <= self._timeout_seconds:
             self._resume_at = max(self._resume_at, time.monotonic() + wait_seconds)

@@ -18,12 +18,16 @@ import trio
 
 from primitives.errors import OriginFailed
 from primitives.support.log_events import LogEvent
+from shard.views import CallRequest
+from shardnet.dev.fork.cache import Cache
 
 THREADS_MAX = 32
 """Maximum number of threads that wait for other chains on behalf of the event loop. Further requests queue."""
 Result = TypeVar("Result")
-DescribeCall = Callable[[], dict[str, str] | None]
-"""Returns the call that a thread executes, as an argument of eth_createAccessList, or None if there is no single call."""
+DescribeCall = Callable[[], CallRequest | None]
+"""Returns the call that a thread executes, or None if there is no single call."""
+Guess = Callable[[Cache, list[str], int], list[str]]
+"""Takes a cache, the keys that a call misses in it, and a limit. Returns at most that many uncached keys that the call may read."""
 Pause = Callable[[], AbstractContextManager[None]]
 """Returns a context in which the thread's job does not count as running."""
 STALL_SECONDS = 2.0
@@ -37,15 +41,17 @@ class _Job(threading.local):
     waited_seconds = 0.0
     misses = 0
     call: DescribeCall | None = None
+    guess: Guess | None = None
     pause: Pause | None = None
 
 
 JOB = _Job()
 
 
-def begin_job(call: DescribeCall, pause: Pause) -> None:
-    """Reset this thread's fetch counters for a new executor request. `call` and `pause` are used if the request fetches remote state."""
+def begin_job(call: DescribeCall, guess: Guess, pause: Pause) -> None:
+    """Reset this thread's fetch counters for a new executor request. The arguments are used if the request fetches remote state."""
     JOB.call = call
+    JOB.guess = guess
     JOB.pause = pause
     JOB.misses = 0
     JOB.waited_seconds = 0.0

@@ -1,4 +1,4 @@
-"""The cache of forked state is bounded, and survives damage."""
+"""The cache of forked state is bounded, survives damage, and hides no edit of a development chain."""
 
 import os
 
@@ -6,6 +6,12 @@ import pytest
 
 from shardnet.dev.fork import cache as module
 from shardnet.dev.fork.cache import Cache, cache_folder
+from shardnet.dev.fork.forks import Forks
+from shardnet.dev.fork.remote import word_key
+from shardnet.dev.settings import Settings
+from tests.shardnet.dev.fork.stub import answers, http, provider_of
+from tests.shardnet.dev.fork.support import RICH, word
+from tests.shardnet.dev.fork.test_blocks import FORKED, chain
 
 
 @pytest.fixture
@@ -47,3 +53,34 @@ def test_cache_stays_in_memory_if_its_folder_is_unusable(hits, tmp_path):
     cache = Cache("a", hits.append)
     cache.add({"key": "value"})
     assert cache.get("key") == "value"
+
+
+@pytest.mark.parametrize(
+    ("identity", "expected"),
+    [
+        ({"web3_clientVersion": "anvil/v1.3.0"}, 2),
+        ({"web3_clientVersion": "HardhatNetwork/2.26.0"}, 2),
+        ({"web3_clientVersion": "shardnet/v0.10.0", "hardhat_metadata": {"chainId": 1}}, 2),
+        ({"web3_clientVersion": "shardnet/v0.10.0"}, 1),
+        ({"web3_clientVersion": "Geth/v1.16.0"}, 1),
+        ({}, 1),
+    ],
+)
+def test_only_a_development_chain_is_fetched_again_and_its_newest_values_serve_offline(hits, stub, identity, expected):
+    def read_while_chain_has(value):
+        def answer(method, params):
+            if method in ("web3_clientVersion", "hardhat_metadata"):
+                return {"result": identity[method]} if method in identity else {"error": {"code": -32601, "message": "no such method"}}
+            if method == "eth_getTransactionCount":
+                return {"result": "0x0"}
+            return {"result": word(value)} if method == "eth_getStorageAt" else chain()(method, params)
+
+        stub.answer = answer
+        remote, _ = Forks(Settings()).open(provider_of(stub.url), FORKED)
+        return int(remote.values([word_key(RICH, 0)])[0], 16)
+
+    assert read_while_chain_has(1) == 1
+    stub.faults = [lambda request: http(200, answers(request, stub.answer)), lambda request: http(503)]  # The second is the identity.
+    assert read_while_chain_has(2) == expected
+    stub.faults = [lambda request: http(503)] * 100
+    assert read_while_chain_has(3) == expected

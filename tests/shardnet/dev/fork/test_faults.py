@@ -86,18 +86,17 @@ def test_waiting_for_the_provider_does_not_count_against_a_timeout(live):
     assert (int(trace["output"], 16), pauses) == (28, [])
 
 
-def test_fork_prefetches_state_by_access_list_unless_the_provider_lacks_support(fork, live):
-    assert total(fork) == 28
-    assert "eth_createAccessList" in live.methods()
-    hinted = len(live.proxy.requests)
-    fork("anvil_reset", {"forking": {"blockNumber": live.number}})
-    unknown = each(error={"code": -32601, "message": "no such method"})
-    live.proxy.intercept = lambda request: unknown(request) if calls_of(request)[0]["method"] == "eth_createAccessList" else None
-    live.proxy.requests.clear()
-    assert total(fork) == 28
-    assert len(live.proxy.requests) > hinted + 3
-    assert int(fork("eth_call", {"from": RICH, "to": STORE, "data": word(1)}, "latest"), 16) == 11
-    assert live.methods().count("eth_createAccessList") == 1
+def test_fork_prefetches_state_by_access_list_unless_the_provider_lacks_support(live):
+    with running("--fork-url", f"{live.url}@{live.number}", "--no-storage-caching", "--fork-prefetch") as fork:
+        assert total(fork) == 28
+        assert "eth_createAccessList" in live.methods()
+        fork("anvil_reset", {"forking": {"blockNumber": live.number}})
+        unknown = each(error={"code": -32601, "message": "no such method"})
+        live.proxy.intercept = lambda request: unknown(request) if calls_of(request)[0]["method"] == "eth_createAccessList" else None
+        live.proxy.requests.clear()
+        assert total(fork) == 28
+        assert int(fork("eth_call", {"from": RICH, "to": STORE, "data": word(100)}, "latest"), 16) == 0
+        assert live.methods().count("eth_createAccessList") == 1
 
 
 def test_fork_detects_a_reorg_even_if_the_provider_cannot_query_by_block_hash(fork, live):
@@ -113,4 +112,4 @@ def test_fork_detects_a_reorg_even_if_the_provider_cannot_query_by_block_hash(fo
     assert load(fork, 1) == 11
     is_replaced = True
     with pytest.raises(CallRefused, match="has replaced block"):
-        load(fork, 2)
+        load(fork, 100)

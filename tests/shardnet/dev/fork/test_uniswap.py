@@ -36,6 +36,7 @@ def test_uniswap_on_a_fork_gives_the_same_results_as_on_anvil_and_accepts_cross_
     require_installed("Uniswap v3", ROOT / FACTORY_ARTIFACT)
     with running_real_anvil(*LIVE_OPTIONS) as live_url, closing(Client(live_url)) as live, running_proxy(live_url) as proxy:
         market = deploy_market(live, ROOT)
+        proxy.hides_development_chain = True
         fork_flags = ("--fork-url", proxy.url, "--fork-block-number", str(market.block), "--no-rate-limit", "--no-storage-caching")
         with running_real_anvil(*fork_flags, "--hardfork", "osaka") as url, closing(Client(url)) as anvil:
             _, expected = outcome(anvil, market, proxy)
@@ -48,7 +49,8 @@ def test_uniswap_on_a_fork_gives_the_same_results_as_on_anvil_and_accepts_cross_
         proxy.requests.clear()
         with forked_dev(proxy.url, market.block, tmp_path) as url, closing(Client(url)) as dev, closing(Client(f"{url}/shard/1")) as other:
             assert outcome(dev, market, proxy)[1] == expected
-            assert [call["method"] for request in proxy.requests for call in request] == ["eth_chainId", "eth_getBlockByNumber"]
+            methods = [call["method"] for request in proxy.requests for call in request]
+            assert methods == ["eth_chainId", "eth_getBlockByNumber", "web3_clientVersion", "hardhat_metadata"]
 
             dev.call("anvil_reset")
             dev.call("anvil_impersonateAccount", HOLDER)
