@@ -128,7 +128,7 @@ class NodeConfig(BaseModel):
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
     """Maximum number of blocks to replay when the node starts hosting a shard. For a longer chain, it uses state sync.
 
-    It then lacks the older blocks and logs, so raise this for full history.
+    A node without `keep` and `checkpoint_start` ignores this for the shards that it hosts permanently, and fetches all their blocks.
     """
     keep: str | None = None
     """How much history to store, as a number with `s`, `m`, `h`, `d` or `w`. By default, or with `all`, nothing is pruned."""

@@ -143,8 +143,8 @@ def network_options() -> Callable[[Command], Command]:
             "--committees",
             type=click.Choice(["auto", "everyone", "sampled", "wide"]),
             show_default="auto",
-            help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
-            "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
+            help="Validators of a shard: everyone, about half of them (wide), or an equal part (sampled), which lets a minority forge "
+            "blocks. auto is wide if there are 4 nodes for each of 2 or more shards, and otherwise everyone. The choice is permanent.",
         ),
         click.option(
             "--rules",

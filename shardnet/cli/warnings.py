@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import ipaddress
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 import click
 
 from primitives.settings.message_limit import OPTION, SAFE_MESSAGES_MIN
-from primitives.settings.retention import resembles_months, spell_keep
 from primitives.support.texts import printable
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.fork_options import schedule_of
@@ -49,8 +48,8 @@ def warn_of_open_access(options: Options, has_own_accounts: bool) -> None:
         warn_if_exposed(options.listen_host)
     elif not _is_loopback(options.listen_host):
         exposed = f"warning: {options.listen_host} can be reached from outside, and anyone who can reach the ports can"
-        if options.nodes == 1:
-            click.echo(f"{exposed} set balances and reset the chains of a single node: use --nodes 2 or more", err=True)
+        if options.nodes == 1 and options.dev_controls:
+            click.echo(f"{exposed} set balances and reset the chains: prevent that with --no-dev-controls", err=True)
         elif options.faucet:
             click.echo(f"{exposed} get coins from the faucet: turn it off with {FAUCET_OFF_OPTION}", err=True)
 
@@ -74,13 +73,6 @@ def warn_of_low_message_limit(messages: int | None) -> None:
     if messages is not None and messages < SAFE_MESSAGES_MIN:
         problem = "a call from another shard can fail with OutboxFull() if it sends messages itself"
         click.echo(f"warning: {problem}: to rule that out, set {OPTION} to {SAFE_MESSAGES_MIN} or more", err=True)
-
-
-def warn_of_capital_m(keeps: Iterable[str | None]) -> None:
-    """Warn once about each value of `keep` that looks like months, because pruning deletes all history older than that many minutes."""
-    for keep in dict.fromkeys(each.strip() for each in keeps if each and resembles_months(each)):
-        problem = f"keep {keep} means {spell_keep(keep)} of history, because M stands for minutes"
-        click.echo(f"warning: {problem}: if you meant months, use days, such as 180d", err=True)
 
 
 def with_usable_storage(options: Options, is_development: bool) -> Options:

@@ -327,6 +327,15 @@ def test_file_of_the_host_gets_the_advice_to_pass_its_content(genesis, name, val
         genesis(**{name: value})
 
 
+@pytest.mark.parametrize("name", ["SHARDNET_MNEMONIC", "FUNDED_ACCOUNTS"])
+def test_empty_variable_creates_no_public_network_but_resumes_one(genesis, name):
+    with pytest.raises(UserError, match=f"{name} is empty"):
+        genesis(**{name: ""})
+    assert not GENESIS.exists()
+    genesis()
+    assert genesis(**{name: ""}) == ""
+
+
 def test_mounted_mnemonic_is_read(genesis):
     Path("mnemonic.txt").write_text(PHRASE)
     genesis(SHARDNET_MNEMONIC="@mnemonic.txt")

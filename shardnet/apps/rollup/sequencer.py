@@ -14,6 +14,7 @@ import trio
 from node.executors.inline import InlineExecutor
 from node.rpc.transport.server import serve
 from primitives.errors import Busy, InvalidTransaction, UserError
+from primitives.settings.origins import DEFAULT_ORIGINS
 from shard.deliveries import NONCE_BASE
 from shard.engines import ROLLUP_ENGINE
 from shard.pool import PoolLimits
@@ -44,6 +45,8 @@ class Settings:
     port: int
     allowed_hosts: Sequence[str] = ()
     """Host names that clients may use, besides `host`, localhost and IP addresses."""
+    allow_origin: tuple[str, ...] = DEFAULT_ORIGINS
+    """The web pages that may call JSON-RPC, as `parse_origins` returns them."""
     lie_at: int | None = None
 
 
@@ -101,6 +104,7 @@ class _Sequencer:
             [(settings.host, self._port or settings.port, f"/shard/{ROLLUP}")],
             version=f"shardnet/v{version('shardnet')}",
             allowed_hosts=(settings.host, *settings.allowed_hosts),
+            allow_origin=settings.allow_origin,
             observe=NullObserver(),
             nonce_base=NONCE_BASE,
             hosts_option="--allowed-hosts",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 
 from shardnet.apps.scenarios.chain import NotPlayed, Transaction, WrongNetwork
@@ -12,6 +13,7 @@ from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.client.api.beacon import get_head
 from shardnet.client.api.parameters import get_parameters
+from shardnet.client.rpc import CallRefused
 
 NOTE = b"\x01" * 1_024
 """Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
@@ -81,9 +83,9 @@ def require_funds(stage: Stage, payers: int, per_block: float, epochs: int) -> N
 def raise_fees(stage: Stage) -> None:
     """Set the base fee to `FEE_START` to save time. On an idle network, traffic would need a minute to push the fee that high.
 
-    This works only on a single-node devnet. On other networks it does nothing, and the scenario starts with low fees.
+    This needs development controls. Without them it does nothing, and the scenario starts with low fees.
     """
-    if get_parameters(stage.chains[0].rpc).developer_controls:
+    with suppress(CallRefused):
         for chain in stage.chains:
             chain.ask("anvil_setNextBlockBaseFeePerGas", hex(FEE_START))
 

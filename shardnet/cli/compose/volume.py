@@ -23,7 +23,7 @@ from primitives.rules import NEWEST
 from primitives.settings.message_limit import UPGRADE_COMMAND, WIDE_MESSAGES, SendingLimit
 from primitives.support.texts import printable
 from shardnet.cli.compose import privacy
-from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables, translated_warnings
+from shardnet.cli.compose.variables import FUNDING_VARIABLE, VARIABLES, WITHHELD, genesis_context, name_variables, translated_warnings
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.options import given_options
 from shardnet.cli.warnings import with_usable_storage
@@ -72,6 +72,8 @@ def _create(arguments: Sequence[str], is_private: bool) -> None:
     with suppress(FileNotFoundError):
         shutil.rmtree(NETWORK.folder)
     with genesis_context([*arguments, "--out", str(NETWORK.folder)]) as context:
+        if os.environ.get(FUNDING_VARIABLE) == "" and context.params["mnemonic"] is None:
+            raise StartupRefused(f"{FUNDING_VARIABLE} is empty: list the accounts in it, or unset it to use the public test accounts")
         if is_private and context.params["mnemonic"] is None and context.params["funding"] is None:
             raise StartupRefused(f"{privacy.VARIABLE} is set, so a new network needs its own accounts: set --mnemonic or --funded-accounts")
         with redirect_stdout(io.StringIO()) as summary, translated_warnings():

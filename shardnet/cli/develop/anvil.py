@@ -15,9 +15,15 @@ from shardnet.cli.signals import until_ctrl_c
 from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
 
 
+def _resumes(state: Path) -> bool:
+    from shardnet.dev.files.anvil_state import has_chains  # This is too slow to import for --help.
+
+    return has_chains(state)
+
+
 @click.command(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
 @network_options(shards=1, chain_id=ANVIL_CHAIN_ID, host_variable="ANVIL_IP_ADDR")
-@click.option("--state", type=click.Path(path_type=Path), callback=dump_path, help="Both --dump-state and, if it exists, --load-state.")
+@click.option("--state", type=click.Path(path_type=Path), callback=dump_path, help="Load the chain from this file, and save it there.")
 @click.option("-q", "--quiet", "--silent", "is_quiet", is_flag=True, help="Print only the address, and then any warnings.")
 @click.option("--json", is_flag=True, hidden=True, expose_value=False)
 @click.version_option(None, "-V", "--version", package_name="shardnet", message="%(prog)s %(version)s")
@@ -27,10 +33,12 @@ def anvil(state: Path | None, **values: Any) -> None:
     if state is not None:
         if values["load_state"] or values["dump_state"]:
             raise click.UsageError("--state conflicts with the other state flags: leave out --load-state and --dump-state")
-        values |= {"load_state": state if state.exists() else None, "dump_state": state}
+        values |= {"load_state": state if state.exists() else None, "state_file": state}
     defaults = {"shards": 1, "chain_id_base": ANVIL_CHAIN_ID, "gas_limit": ANVIL_GAS_LIMIT}
     if values["fork_urls"]:  # A fork keeps its chain's id, and needs room for that chain's transactions.
         defaults = {"shards": 1 + max(fork.shard for fork in parse_forks(values["fork_urls"], None, None))}
+    if state is not None and _resumes(state):  # The file has these settings.
+        defaults = {}
     warnings = deferred_warnings(click.get_current_context())
 
     def take_warnings() -> list[str]:

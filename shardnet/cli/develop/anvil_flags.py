@@ -41,7 +41,7 @@ WARNED = {
     "--memory-limit=": "only gas limits the memory of a call",
     "--no-request-size-limit": "a request may still have at most 5 MiB",
     "--prune-history?": _KEEPS_HISTORY, "--transaction-block-keeper=": _KEEPS_HISTORY, "--max-persisted-states=": _KEEPS_HISTORY,
-    "--preserve-historical-states": "a dump holds only the latest state, so use shardnet dev --state to save the history",
+    "--preserve-historical-states": "--state always saves the history, and --dump-state only the latest accounts",
 }  # fmt: skip
 """Flags that set anvil's resource limits, each with the behaviour here. They only cause a warning, so that anvil's command lines run."""
 REFUSED = {

@@ -27,7 +27,7 @@ from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import is_exposed_here, warn_if_exposed, warn_of_capital_m, warn_of_low_message_limit
+from shardnet.cli.warnings import is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.client.hints import shell_word
 from shardnet.cluster.fork_options import RULES_MIN, fork_title
@@ -158,7 +158,6 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
         warn_if_exposed(settings.host)
     if not _has_saved_chains(settings.state_file):
         warn_of_low_message_limit(settings.messages_per_block)
-    warn_of_capital_m([settings.keep])
     check_abis(settings.abi_paths)
     return settings
 

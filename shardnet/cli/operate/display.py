@@ -10,16 +10,17 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
+from primitives.settings.config_text import parse_config
+from primitives.support.texts import read_text
 from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.options import print_json
 from shardnet.client.format import counted, show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks, read_message_limit
+from shardnet.cluster.generation.configs import verifying_nodes
 from shardnet.cluster.generation.forgery import forgery_fields
 from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.settings.last_start import read_last_start
-from shardnet.cluster.settings.names import spell
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
 from shardnet.cluster.upgrading.adopted import running_upgrade
@@ -36,7 +37,6 @@ LINE_SECONDS = 10.0
 
 def describe(layout: Layout, options: Options) -> dict[str, Any]:
     """Return a network's endpoints, test accounts, odds of a forged crosslink and settings as JSON. Secret phrases and keys are null."""
-    start = read_last_start(layout)
     return {
         "data_dir": str(layout.folder),
         "nodes": [
@@ -56,8 +56,7 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
         ],
         **_describe_accounts(layout),
         **forgery_fields(options),
-        "verification": bool(start.verifying),
-        "missing_settings": [spell(name, value) for name, value in sorted(start.missing.items())],
+        "verification": bool(verifying_nodes(layout, options)),
     }
 
 
@@ -87,6 +86,13 @@ def _print_accounts(layout: Layout) -> None:
         click.echo(f"  {i}  {account.address}  {detail}")
 
 
+def _serves_controls(layout: Layout, options: Options) -> bool:
+    if not is_development_chain(layout):
+        return False
+    setting = parse_config(read_text(layout.config(options.here[0]))).get("dev_controls")
+    return own_accounts(layout) is None if setting is None else setting is True
+
+
 def print_addresses(layout: Layout, options: Options) -> None:
     """Print the endpoints and test accounts of a network."""
     network = describe(layout, options)
@@ -105,7 +111,7 @@ def print_addresses(layout: Layout, options: Options) -> None:
         click.echo(f"\n{limit.summary.capitalize()}")
     if forks := describe_forks(layout.genesis, time.time(), upgrade):
         click.echo(f"\n{forks}")
-    if is_development_chain(layout):
+    if _serves_controls(layout, options):
         click.echo(
             "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work "
             "(docs/guide/development-chain.md)"

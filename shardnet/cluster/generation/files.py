@@ -22,7 +22,6 @@ from primitives.genesis import ACCOUNTS_MAX, SUPPLY_LIMIT, Genesis, GenesisAccou
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.settings.config_text import parse_config
-from primitives.settings.retention import is_unlimited
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.alloc import save_alloc
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
@@ -32,8 +31,8 @@ from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.growth import ARCHIVE_NODES
 from shardnet.cluster.generation.keep import check_keep
 from shardnet.cluster.generation.toml_edits import Key, set_values
-from shardnet.cluster.layout import Layout, Options, changed_settings, replace_file, require_options, write_options
-from shardnet.cluster.settings.saved import read_saved
+from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, changed_settings, replace_file, require_options, write_options
+from shardnet.cluster.settings.file import read_saved, update_saved
 
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
@@ -70,6 +69,7 @@ def write_network(
     layout = Layout(out)
     with sole_writer(out):
         _require_unused(layout)
+        update_saved(out, dict.fromkeys(NODE_OPTIONS) | changed_settings(options))
         _write_nodes(layout, options, secret_keys, hosts, has_spare)
         if accounts is not None:
             write_accounts(layout.accounts, accounts)
@@ -103,7 +103,7 @@ def _require_unused(layout: Layout) -> None:
     out = layout.folder
     if layout.genesis.exists():
         raise InvalidConfig("--out", f"{layout.genesis} exists already: name another folder, or move this one aside")
-    if used := next(out.glob(f"node-*/{STORE}"), None):
+    if used := next((path for path in out.glob(f"node-*/{STORE}") if path.parent.name.removeprefix("node-").isdecimal()), None):
         # New keys would overwrite those of the network that has run here.
         raise StartupRefused(f"{layout.genesis} is missing, but {used} exists: restore the file from a backup, or move {out} aside")
 
@@ -120,7 +120,7 @@ def _write_nodes(layout: Layout, options: Options, secret_keys: Sequence[bytes],
         replace_file(layout.validator_keys(node), json.dumps(entries, indent=2) + "\n", mode=0o600)
     everyone = [peer_settings(options, node, name, str(peer_ids[node])) for node, name in enumerate(names)]
     for node in range(options.nodes):
-        settings = node_settings(options, node, everyone, has_spare=has_spare) | read_saved(layout)
+        settings = node_settings(options, node, everyone, has_spare=has_spare) | read_saved(layout.folder)
         if hosts:
             settings["allowed_hosts"] = sorted(set(names))
         replace_file(layout.config(node), tomlkit.dumps(settings))
@@ -139,7 +139,6 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
         "node_key": "node.key",
         "validator_keys": "validator-keys.json",
         **_ports(options, node),
-        **({} if is_unlimited(options.keep) else {"keep": options.keep}),
         **changed_settings(options),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }

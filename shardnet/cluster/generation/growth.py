@@ -7,7 +7,7 @@ full. The hard fork and the rules change them by about 1%, so the estimate ignor
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -15,7 +15,6 @@ from primitives.settings.config_text import parse_config
 from primitives.settings.retention import KEEP_ALL, is_unlimited, kept_blocks, parse_keep
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.forgery import DAY_MS
-from shardnet.cluster.generation.keep import KEEP_VARIABLE
 from shardnet.cluster.generation.storage import COMPACT, is_development_chain
 from shardnet.cluster.layout import Layout, Options
 
@@ -90,7 +89,7 @@ def _node_storage(shards: int, keep: str, storage: object, is_development: bool)
     return NodeStorage(shards, keep, storage == COMPACT and not is_development, is_development)
 
 
-def configured_nodes(layout: Layout, options: Options, environment: Mapping[str, str]) -> list[NodeStorage]:
+def configured_nodes(layout: Layout, options: Options) -> list[NodeStorage]:
     """Return the settings of the nodes in a folder. Omit a node whose configuration is invalid, because it will not start."""
     nodes = []
     seats = _lasting_seats(options)
@@ -98,7 +97,7 @@ def configured_nodes(layout: Layout, options: Options, environment: Mapping[str,
     for node in options.here:
         with suppress(OSError, ValueError, TypeError):
             config = parse_config(read_text(layout.config(node)))
-            keep = environment.get(KEEP_VARIABLE, str(config.get("keep", KEEP_ALL)))
+            keep = str(config.get("keep", KEEP_ALL))
             if not is_unlimited(keep):
                 parse_keep(keep)
             nodes.append(_node_storage(max(seats, len(config.get("shards", ()))), keep, config.get("storage"), is_development))

@@ -13,7 +13,7 @@ from shardnet.client.hints import start_command
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.toml_edits import set_values
 from shardnet.cluster.layout import Layout, Options, replace_file
-from shardnet.cluster.settings.saved import read_saved
+from shardnet.cluster.settings.file import read_saved
 
 _NO_KEYS = "[]\n"
 """Content of an empty validator key file. It replaces a lost file, so that the node can start and follow the chains without voting."""
@@ -70,7 +70,7 @@ def _write_missing(layout: Layout, options: Options) -> None:
         if layout.config(node).exists():
             edit_config(layout.config(node), lambda text: _with_peer_ids(text, peers))
         else:
-            replace_file(layout.config(node), tomlkit.dumps(node_settings(options, node, peers) | read_saved(layout)))
+            replace_file(layout.config(node), tomlkit.dumps(node_settings(options, node, peers) | read_saved(layout.folder)))
 
 
 def _with_peer_ids(text: str, peers: list[dict[str, object]]) -> str:

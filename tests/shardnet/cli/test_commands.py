@@ -93,7 +93,7 @@ def test_cli_selects_the_fast_keccak_backend() -> None:
     [
         ("sent", r"no such command 'sent'\. Did you mean 'send'\?"),
         ("chaos kil", r"no such command 'kil'\. Did you mean 'kill'\?"),
-        ("up --node 3", r"no such option '--node'\. Did you mean '--nodes'\?"),
+        ("up --gas-limt 3", r"no such option '--gas-limt'\. Did you mean '--gas-limit'\?"),
         ("send", r"missing option '--from'"),
         ("send --from 0 --to 1 --value=-1", r"invalid value for '--value' / '--amount': -1 coins cannot be sent: write 0, or a number .*"),
         ("bridge send --to 1 --amount nan", r"invalid value for .*: nan coins cannot be sent: write a positive number below .*"),

@@ -23,6 +23,7 @@ from tests.shardnet.cli.test_commands import run
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
+APP = "https://app.example"
 
 
 class Running:
@@ -42,7 +43,7 @@ class Running:
         nursery = await self._nursery.__aenter__()
         self._scope = nursery.cancel_scope
         settlement = DirectSettlement(self.lab.node, self.lab.contract)
-        settings = sequencer.Settings(self.folder, secret(SEQUENCER), address(SEQUENCER), "127.0.0.1", 0, ["rollup.example"])
+        settings = sequencer.Settings(self.folder, secret(SEQUENCER), address(SEQUENCER), "127.0.0.1", 0, ["rollup.example"], (APP,))
         nursery.start_soon(sequencer.run, settlement, settings, self.told.append, started)
         await opened.wait()
         self.client = Client(f"http://127.0.0.1:{ports[0]}")
@@ -165,10 +166,10 @@ async def test_running_sequencer_rebuilds_blocks_that_omit_a_deposit(lab, tmp_pa
         assert int(await running.ask("eth_getBalance", "0x" + address(VERIFIER).hex(), "safe"), 16) == COIN
 
 
-async def test_sequencer_serves_only_allowed_host_names(lab, tmp_path):
-    def request(name):
+async def test_sequencer_serves_only_allowed_host_names_and_web_pages(lab, tmp_path):
+    def request(name, origin=APP):
         with closing(http.client.HTTPConnection(running.client.url.removeprefix("http://"))) as connection:
-            headers = {"Host": name, "Content-Type": "application/json"}
+            headers = {"Host": name, "Origin": origin, "Content-Type": "application/json"}
             connection.request("POST", "/", '{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}', headers)
             response = connection.getresponse()
             return response.status, b"--allowed-hosts" in response.read()
@@ -176,6 +177,7 @@ async def test_sequencer_serves_only_allowed_host_names(lab, tmp_path):
     async with Running(lab, tmp_path) as running:
         assert await trio.to_thread.run_sync(request, "rollup.example") == (200, False)
         assert await trio.to_thread.run_sync(request, "other.example") == (403, True)
+        assert await trio.to_thread.run_sync(request, "rollup.example", "https://news.example") == (403, False)
 
 
 async def test_a_waiting_transaction_survives_a_restart(lab, tmp_path):

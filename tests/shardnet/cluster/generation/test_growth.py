@@ -28,7 +28,7 @@ def statement(**values):
 def test_only_permanently_hosted_shards_count(options, shards, tmp_path):
     write_network(tmp_path, options)
     assert [node.shards for node in new_nodes(options)] == shards
-    assert configured_nodes(Layout(tmp_path), options, {}) == new_nodes(options)
+    assert configured_nodes(Layout(tmp_path), options) == new_nodes(options)
 
 
 @pytest.mark.parametrize("text", ["[", 'keep = "soon"', "shards = 3"])
@@ -36,7 +36,7 @@ def test_invalid_configuration_is_left_for_its_node_to_report(text, tmp_path):
     options = Options(nodes=1)
     write_network(tmp_path, options)
     Layout(tmp_path).config(0).write_text(text)
-    assert describe_growth(options, configured_nodes(Layout(tmp_path), options, {})) == []
+    assert describe_growth(options, configured_nodes(Layout(tmp_path), options)) == []
 
 
 @pytest.mark.parametrize("keep", ["all", "24h"])
