@@ -14,10 +14,9 @@ import trio
 from google.protobuf.message import DecodeError
 from libp2p.abc import IHost, INetStream
 from libp2p.crypto.secp256k1 import Secp256k1PublicKey
-from libp2p.host.exceptions import StreamFailure
 from libp2p.io.exceptions import IOException
-from libp2p.network.exceptions import SwarmException
 from libp2p.peer.id import ID
+from libp2p.pubsub.gossipsub import PROTOCOL_ID_V12
 from libp2p.pubsub.pb import rpc_pb2
 from libp2p.pubsub.pubsub import Pubsub
 from libp2p.pubsub.validators import PUBSUB_SIGNING_PREFIX
@@ -90,7 +89,7 @@ class GossipPorts:
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
-    """Our subclass of libp2p's Pubsub. It inherits peer tracking, but has its own code to receive, validate and send messages."""
+    """Our subclass of libp2p's Pubsub. It inherits the records of peers and topics, but none of its tasks: it never runs as a service."""
 
     peer_queues: dict[ID, OutboundQueue]  # type: ignore[assignment]
     router: Router
@@ -102,7 +101,6 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._inbound: dict[ID, int] = {}
         self._new_until_seconds: dict[ID, float] = {}
         """The time until which each peer's inbound stream counts as new."""
-        self._opening: set[ID] = set()
         self._publish_timeout_seconds = settings.publish_timeout_seconds
         self._ports = ports
         router = Router(settings, ports.observe, self.flush_waiting, ports.has_slow_links)
@@ -393,45 +391,27 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     def _count(self, topic: str, result: str) -> None:
         self._ports.observe("p2p_messages", {"topic": topic, "result": result}, 1)
 
-    # Peers
+    # Sending
 
-    async def _handle_new_peer(self, peer_id: ID) -> None:
-        """Open our gossip stream to a new peer, start its writer task, and queue the list of our subscriptions as the first frame."""
-        if peer_id in self.peers or peer_id in self._opening or peer_id == self.my_id:
-            return
-        self._opening.add(peer_id)
-        try:
-            stream = await self.host.new_stream(peer_id, self.protocols)
-        except StreamFailure as error:
-            # libp2p retries only on this exception type.
-            raise SwarmException(str(error)) from error
-        finally:
-            self._opening.discard(peer_id)
-        self.router.add_peer(peer_id, stream.get_protocol())
+    async def write_to(self, peer: ID, stream: INetStream) -> None:
+        """Send our subscriptions and then our gossip to a peer, until `stream` or the bulk stream ends. The caller resets `stream`."""
         queue = OutboundQueue()
         queue.push_control(frame_of(self.get_hello_packet().SerializeToString()))
-        self.peers[peer_id] = stream
-        self.peer_queues[peer_id] = queue
-        self.manager.run_task(self.handle_sending_messages, peer_id, stream, queue)
-        for topic in [topic for topic, peers in self.peer_topics.items() if peer_id in peers]:
-            await self.router.on_peer_subscribed(peer_id, topic)
-        self.flush_waiting()
-
-    async def handle_sending_messages(self, peer_id: ID, stream: INetStream, queue: OutboundQueue) -> None:  # type: ignore[override]
-        """Write a peer's queued frames to its streams. If one fails, end both, and open new ones if still connected."""
+        self.router.add_peer(peer, PROTOCOL_ID_V12)
+        self.peers[peer] = stream
+        self.peer_queues[peer] = queue
         try:
+            for topic in [topic for topic, peers in self.peer_topics.items() if peer in peers]:
+                await self.router.on_peer_subscribed(peer, topic)
+            self.flush_waiting()
             await write_gossip(stream, queue)
         except* (IOException, ValueError) as error:
-            log.debug(LogEvent("write_failed", peer=peer_id, error=repr(error)))
+            log.debug(LogEvent("write_failed", peer=peer, error=repr(error)))
         finally:
-            if self.peer_queues.get(peer_id) is queue:
-                self._ports.observe("p2p_streams_lost", {}, 1)
-                del self.peers[peer_id], self.peer_queues[peer_id]
-                queue.close()
-                self.router.remove_peer(peer_id)
-                if self._peer_is_connected(peer_id):
-                    self._schedule_peer_stream_retry(peer_id)
-        await stream.reset()
+            self._ports.observe("p2p_streams_lost", {}, 1)
+            del self.peers[peer], self.peer_queues[peer]
+            queue.close()
+            self.router.remove_peer(peer)
 
 
 @lru_cache(maxsize=1024)

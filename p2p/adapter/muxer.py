@@ -102,6 +102,10 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
                 stream.stop_writing()
             await self._cleanup_on_error()
             nursery.cancel_scope.cancel()
+        # libp2p's timers would keep the connection and its tasks for another 30 s, and it searches all tasks whenever it starts one.
+        await self.event_started.wait()
+        if self._nursery is not None:
+            self._nursery.cancel_scope.cancel()
 
     async def _read_frames(self) -> None:
         try:

@@ -15,6 +15,7 @@ from libp2p.custom_types import THandler
 from libp2p.io.trio import TrioTCPStream
 from libp2p.network.auto_connector import AutoConnector
 from libp2p.network.connection.raw_connection import RawConnection
+from libp2p.peer.id import ID
 from libp2p.transport.exceptions import OpenConnectionError
 from libp2p.transport.tcp.tcp import TCP, TCPListener
 from multiaddr import Multiaddr
@@ -185,3 +186,6 @@ class NoAutoConnector(AutoConnector):  # type: ignore[misc,unused-ignore]
 
     async def maybe_connect(self) -> None:
         """Do nothing, because `p2p.adapter.dialing` opens all connections."""
+
+    def record_disconnect(self, peer_id: ID) -> None:
+        """Do nothing. libp2p would remember every peer id that has ever left, because only `maybe_connect` evicts them."""
