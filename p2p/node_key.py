@@ -62,8 +62,9 @@ def peer_id_of(path: Path) -> PeerId:
 
 
 def operator_secret(path: Path) -> str:
-    """Return the secret for calling a node's operator RPC methods. It is derived from the node key, but does not reveal it."""
-    return hmac.new(load_key(path).secret, b"shardnet operator", "sha256").hexdigest()
+    """Return the secret behind the proofs of an operator's requests. It is derived from the node key, and is never sent."""
+    # Releases before 0.11.0 sent the secret of the label "shardnet operator" in the clear, so that label must not return.
+    return hmac.new(load_key(path).secret, b"shardnet operator proofs", "sha256").hexdigest()
 
 
 def load_key(path: Path) -> PrivateKey:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hmac
 from collections import defaultdict, deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from itertools import islice
 
 import msgspec
@@ -15,8 +15,14 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_MAX
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
+from p2p.operator_proofs import Challenges, challenge_of, prove_request
 from shard.outbox import Space
 from shard.pool import PoolTransaction
+
+_LIST = "operator_listTransactions"
+_DROP = "operator_dropTransactions"
+_CHECK = "operator_checkUpgrade"
+_ACCEPT = "operator_acceptUpgrade"
 
 
 class _Selection(msgspec.Struct, forbid_unknown_fields=True):
@@ -29,11 +35,12 @@ class _Selection(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class OperatorMethods:
-    """Lists and drops pooled transactions for a caller who knows the node's operator secret. Calls are never forwarded to peers."""
+    """Lists and drops pooled transactions for a caller who has the node's key. Calls are never forwarded to peers."""
 
     def __init__(self, secret: str, core: Core, flush: Callable[[], Awaitable[None]], bans_max: int) -> None:
         """Create the methods. `flush` waits until the transaction journal is on disk. `bans_max` limits the banned hashes per shard."""
         self._secret = secret
+        self._challenges = Challenges()
         self._core = core
         self._flush = flush
         self._banned: defaultdict[int, deque[bytes]] = defaultdict(lambda: deque(maxlen=bans_max))
@@ -50,16 +57,23 @@ class OperatorMethods:
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Return a copy of `methods` that also has the `operator_*` methods."""
-        return methods | {"operator_listTransactions": Method(self._list, 2), "operator_dropTransactions": Method(self._drop, 2)}
+        return methods | {_LIST: Method(self._list, 2), _DROP: Method(self._drop, 3)}
 
-    def authorize(self, secret: object) -> None:
-        """Raise `RpcError` unless `secret` is the node's operator secret."""
-        if not (isinstance(secret, str) and secret.isascii() and hmac.compare_digest(secret, self._secret)):
-            raise RpcError(SERVER, "wrong operator secret: run the command with the --data-dir or --node-key that belongs to this node")
+    def authorize(self, method: str, arguments: Sequence[object]) -> None:
+        """Raise `RpcError` unless the first argument is an unused proof for this request. If a new challenge helps, it is the `data`."""
+        proof, *rest = arguments
+        now = trio.current_time()
+        if not (isinstance(proof, str) and proof.isascii() and self._challenges.is_valid(challenge_of(proof), now)):
+            message = "the request lacks a fresh proof of the node's key: send it with the shardnet command of this node's release"
+            raise RpcError(SERVER, message, self._challenges.issue(now))
+        if not hmac.compare_digest(proof, prove_request(self._secret, challenge_of(proof), method, rest)):
+            raise RpcError(SERVER, "wrong node key: run the command with the --data-dir or --node-key that belongs to this node")
+        # Revoking all of them also keeps a request that was held back from undoing this one.
+        self._challenges.revoke_all()
 
     async def _list(self, context: Context, arguments: list[object]) -> object:
         """Return up to `POOL_LISTED_MAX` matching transactions per hosted shard, oldest first, and whether the list is complete."""
-        self.authorize(arguments[0])
+        self.authorize(_LIST, arguments)
         try:
             selection = msgspec.convert(arguments[1], _Selection)
         except msgspec.ValidationError as error:
@@ -86,49 +100,55 @@ class OperatorMethods:
         return {"transactions": listed, "complete": is_complete}
 
     async def _drop(self, context: Context, arguments: list[object]) -> object:
-        """Drop the given transactions from this shard's pool, and ban their hashes. Return how many were in the pool."""
-        self.authorize(arguments[0])
+        """Drop the given transactions from a shard's pool, and ban their hashes. Return how many were in the pool.
+
+        The shard is an argument, because the proof does not cover the URL's path.
+        """
+        self.authorize(_DROP, arguments)
+        shard = parse_quantity(arguments[2], "argument 2", 16)
+        if shard >= self._core.context.parameters.shard_count:
+            raise invalid_params(f"invalid argument 2: there is no shard {shard}")
         if not isinstance(arguments[1], list) or len(arguments[1]) > POOL_LISTED_MAX:
             raise invalid_params(f"invalid argument 1: want an array of at most {POOL_LISTED_MAX} hashes")
         count = 0
         for place, transaction_hash in enumerate([parse_hash(each, "argument 1") for each in arguments[1]]):
             if place % ITEMS_PER_TURN == 0:
                 await trio.lowlevel.checkpoint()
-            self._banned[context.chain].append(transaction_hash)
-            if (pool := self._core.pools.get(context.chain)) is not None:
+            self._banned[shard].append(transaction_hash)
+            if (pool := self._core.pools.get(shard)) is not None:
                 count += pool.ban(transaction_hash, self._core.context.now.monotonic_ms)
         await self._flush()
         return count
 
 
 def upgrade_methods(
-    authorize: Callable[[object], None],
+    authorize: Callable[[str, Sequence[object]], None],
     refusal: Callable[[int | None], str],
     accept: Callable[[int | None], Awaitable[None]],
     *,
     is_control: bool = False,
 ) -> dict[str, Method]:
-    """Return the two methods for upgrades. Each takes the secret and a block version, or no version to withdraw the acceptance.
+    """Return the two methods for upgrades. Each takes a proof and a block version, or no version to withdraw the acceptance.
 
     `operator_checkUpgrade` fails whenever `operator_acceptUpgrade` would, and changes nothing.
     """
 
-    def checked(arguments: list[object]) -> int | None:
-        authorize(arguments[0])
+    def checked(method: str, arguments: list[object]) -> int | None:
+        authorize(method, arguments)
         version = None if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 8)
         if why := refusal(version):
             raise RpcError(SERVER, why)
         return version
 
     async def on_check(context: Context, arguments: list[object]) -> object:
-        checked(arguments)
+        checked(_CHECK, arguments)
         return True
 
     async def on_accept(context: Context, arguments: list[object]) -> object:
-        await accept(checked(arguments))
+        await accept(checked(_ACCEPT, arguments))
         return True
 
-    return {"operator_checkUpgrade": Method(on_check, 1, 1), "operator_acceptUpgrade": Method(on_accept, 1, 1, is_control=is_control)}
+    return {_CHECK: Method(on_check, 1, 1), _ACCEPT: Method(on_accept, 1, 1, is_control=is_control)}
 
 
 def _render(shard: int, pooled: PoolTransaction, is_slow: bool, is_deferred: bool) -> dict[str, object]:

@@ -134,7 +134,7 @@ def _open(name: str, url: str, key: Path | None) -> Node:
 
 
 def _folder_nodes(layout: Layout) -> list[Node]:
-    """Return the nodes of a folder. Check each node's genesis first, so that no operator secret is sent to a different network."""
+    """Return the nodes of a folder. Check each node's genesis first, so that no request goes to a different network."""
     options = require_network(layout)
     nodes = [_open(f"node {index}", options.url(index), layout.configured_key(index)) for index in options.here]
     for node in nodes:

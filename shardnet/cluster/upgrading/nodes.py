@@ -21,6 +21,7 @@ from shardnet.client.api.parameters import get_parameters
 from shardnet.client.api.reading import InvalidResult, parse
 from shardnet.client.rpc import CallRefused, Client, Unreachable, protocol_tags
 from shardnet.cluster.health import fetch_health_at
+from shardnet.cluster.operator_calls import call_as_operator
 from shardnet.cluster.quorum import parse_report
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, Limits
@@ -60,7 +61,7 @@ class Node:
         if report.is_dev:
             return report
         if self._key is None:
-            raise InvalidConfig("--rpc", f"{self.name} is not `dev`, so it needs its operator's secret: add --node-key with its node.key")
+            raise InvalidConfig("--rpc", f"{self.name} is not `dev`, so it needs its operator's key: add --node-key with its node.key")
         health = fetch_health_at(self._url)
         if health is None:
             return replace(report, problems=("its /health does not respond",))
@@ -74,7 +75,7 @@ class Node:
         return None
 
     def check(self, version: Version | None) -> str | None:
-        """Return the reason why `accept` would fail, such as a wrong secret, or None if it would succeed."""
+        """Return the reason why `accept` would fail, such as a wrong key, or None if it would succeed."""
         return self._operate("operator_checkUpgrade", version)
 
     def accept(self, version: Version | None) -> str | None:
@@ -84,7 +85,7 @@ class Node:
     def _operate(self, method: str, version: Version | None) -> str | None:
         try:
             secret = "" if self._key is None else operator_secret(self._key)
-            self.client.batch([(method, (secret, None if version is None else hex(version.number)))], "/beacon")
+            call_as_operator(self.client, secret, method, (None if version is None else hex(version.number),), "/beacon")
         except CallRefused as error:
             return error.message
         except (UserError, OSError) as error:

@@ -1,4 +1,4 @@
-"""Serves `shardnet upgrade` in `dev`. Its only validator adopts a version within the request, and no secret is needed."""
+"""Serves `shardnet upgrade` in `dev`. Its only validator adopts a version within the request, and no key is needed."""
 
 from __future__ import annotations
 
@@ -21,4 +21,4 @@ def dev_upgrade_methods(network: DevNetwork) -> dict[str, Method]:
         if version is not None:
             await controls.upgrade(version)
 
-    return upgrade_methods(lambda secret: None, refusal, accept, is_control=True)
+    return upgrade_methods(lambda method, arguments: None, refusal, accept, is_control=True)

@@ -31,13 +31,13 @@ def test_transactions_dropped_by_the_operator_leave_all_nodes_permanently(tmp_pa
         wait_for("gossip", lambda: held() == dict.fromkeys(hashes, 2))
         assert hashes[0] in cluster.command("pool", "list", "--from", "0").stdout
 
-        for secret in ("0" * 64, "é", 7):
-            with pytest.raises(CallRefused, match="wrong operator secret"):
-                cluster.client().call("operator_dropTransactions", secret, hashes)
+        for proof in ("0" * 64, "é", 7):
+            with pytest.raises(CallRefused, match="lacks a fresh proof"):
+                cluster.client().call("operator_dropTransactions", proof, hashes, "0x0")
         other_key = run_command(
             "pool", "drop", "--from", "0", "--rpc", cluster.options.url(0), "--node-key", str(cluster.layout.node_key(1))
         )
-        assert (other_key.returncode, "wrong operator secret" in other_key.stderr) == (1, True)
+        assert (other_key.returncode, "wrong node key" in other_key.stderr) == (1, True)
         assert [cluster.command("pool", "drop", *words).returncode for words in ((), ("--hash", "0x12"))] == [2, 2]
         assert pool("drop", "--slow")["dropped"] == pool("drop", "--from", "0", "--to", targets[1])["dropped"] == []
 

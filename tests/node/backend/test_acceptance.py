@@ -14,6 +14,7 @@ from primitives.errors import InvalidConfig
 from primitives.parameters import Parameters
 from primitives.rules import DRAFT, NEWEST
 from shard.database.memory import MemoryDatabase
+from tests.node.rpc.test_operator import proven
 from tests.node.support import make_core, make_genesis
 
 OSAKA, AMSTERDAM = 11, 12
@@ -28,14 +29,15 @@ class Started:
         store = NodeStore(database, self.core.context.genesis.root, "the store")
         self.acceptance = Acceptance(self.core, store, configured, self._tell)
         self.acceptance.load()
-        authorize = OperatorMethods("secret", self.core, None, 1).authorize
-        self._methods = upgrade_methods(authorize, self.acceptance.refusal, self.acceptance.set)
+        self._operator = OperatorMethods("secret", self.core, None, 1)
+        self._methods = upgrade_methods(self._operator.authorize, self.acceptance.refusal, self.acceptance.set)
 
     async def _tell(self, event):
         self.core.beacon.upgrades.accept(event.version)
 
     async def call(self, version, method="operator_acceptUpgrade", secret="secret"):
-        return await self._methods[method].handler(None, [secret, None if version is None else hex(version)])
+        arguments = proven(self._operator, method, None if version is None else hex(version), secret=secret)
+        return await self._methods[method].handler(None, arguments)
 
     @property
     def accepted(self):
@@ -56,13 +58,7 @@ async def test_acceptance_and_withdrawal_survive_a_restart():
 @pytest.mark.parametrize("method", ["operator_checkUpgrade", "operator_acceptUpgrade"])
 @pytest.mark.parametrize(
     ("version", "secret", "words"),
-    [
-        (OSAKA, "guess", "secret"),
-        (OSAKA, None, "secret"),
-        (99, "secret", "does not know"),
-        (32, "secret", "rules 1"),
-        (1, "secret", "genesis"),
-    ],
+    [(OSAKA, "guess", "wrong node key"), (99, "secret", "does not know"), (32, "secret", "rules 1"), (1, "secret", "genesis")],
 )
 async def test_refused_acceptance_changes_nothing(method, version, secret, words):
     database = MemoryDatabase()

@@ -128,9 +128,9 @@ def test_force_needs_more_than_two_thirds_of_a_shards_next_committee(network, ca
 
 
 def test_one_wrong_secret_keeps_all_nodes_from_accepting(network, capsys):
-    network.nodes[3].refusal = "wrong operator secret"
+    network.nodes[3].refusal = "wrong node key"
     assert upgrade() == 1
-    assert "node 3 would not accept it (wrong operator secret)" in capsys.readouterr().err
+    assert "node 3 would not accept it (wrong node key)" in capsys.readouterr().err
     assert network.accepting == []
 
 
