@@ -1,5 +1,6 @@
 """The faucets of four real nodes pay a class at once, also while a node is killed and restarts, and after a stall."""
 
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -9,7 +10,7 @@ from node.rpc.faucet import PUBLIC_KEY
 from primitives.dev_accounts import FAUCET_ACCOUNT, GRANT_WEI
 from shard.transactions.encoding import encode_signed
 from tests.e2e.accounts import new_account
-from tests.e2e.harness import balance, make_options, running, try_call, wait_for
+from tests.e2e.harness import NodeCluster, balance, make_options, running, try_call, wait_for
 from tests.node.rpc.grants.network import FAUCET
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -60,18 +61,34 @@ def test_every_grant_is_paid_once(tmp_path: Path) -> None:
         assert all(balance(client, user) <= GRANT_WEI for user in cut_off)
 
 
+def nullify_votes(cluster: NodeCluster) -> float:
+    """Return the number of views of shard 0 that node 0 has given up."""
+    samples = cluster.scrape(0).items()
+    return sum(value for (name, labels), value in samples if name == "shardnet_nullify_votes_total" and ("chain", "0") in labels)
+
+
 def test_command_sees_its_coins_if_its_hash_of_a_stall_loses_the_nonce(tmp_path: Path) -> None:
     user = new_account().address
     with running(tmp_path, make_options(2, shards=1)) as cluster:
         client = cluster.client()
+        cluster.wait_growth(0, 1)
+        votes = nullify_votes(cluster)
         cluster.kill(1)
+        # Until then, node 0 may propose the faucet's transfer. That block could still be notarized, whatever replaces it in the mempool.
+        wait_for("the stall", lambda: nullify_votes(cluster) > votes)
         with cluster.background("faucet", user, "--timeout", str(HANG_TIMEOUT_SECONDS), "--json") as command:
             events = command.events()
             assert next(events)["nonce"] == 0
             chain_id = int(client.call("eth_chainId"), 16)
             rival = encode_signed(PUBLIC_KEY, chain_id=chain_id, nonce=0, fee=10**14, tip=10**13, gas=21_000, to=FAUCET, value=0, data=b"")
             client.call("eth_sendRawTransaction", "0x" + rival.hex())
-            cluster.start(1)
+            # Node 0 has queued both transactions for gossip. If node 1 leads the view, it may propose the first before it reads the rival.
+            cluster.processes[0].send_signal(signal.SIGSTOP)
+            try:
+                cluster.start(1)
+                wait_for("the rival at node 1", lambda: try_call(cluster.client(1), "eth_sendRawTransaction", "0x" + rival.hex()))
+            finally:
+                cluster.processes[0].send_signal(signal.SIGCONT)
             assert [next(events)["nonce"], next(events)["step"]] == [1, "included"]
         cluster.wait_growth(0, 4)
         assert balance(client, user) == GRANT_WEI
