@@ -9,18 +9,20 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, StartupRefused
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL, parse_keep, resembles_months
 from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.cluster.environment import SHARED
 from shardnet.cluster.generation.configs import edit_config, node_folders, read_configured, with_settings
-from shardnet.cluster.layout import Layout
+from shardnet.cluster.layout import Layout, changed_settings, read_options
 from shardnet.cluster.settings.changes import Changes, effective_values
-from shardnet.cluster.settings.file import update_saved
+from shardnet.cluster.settings.file import read_saved, update_saved
 
 ACCESS = ("faucet", "dev_controls", "allow_origin", "allowed_hosts", "unlimited_clients", "abi", "compilers", "keep")
 """Settings that permit something: to clients or, in the case of `keep`, to pruning."""
+OPEN_BY_DEFAULT = ("faucet", "dev_controls", "allow_origin")
+"""Settings whose defaults permit something, so that losing a value could open it."""
 LAST_START_FILE = "last-start.json"
 """The file in which earlier releases recorded the settings of a start without saving them."""
 _SWITCH_ORDER = (False, None, True)
@@ -58,6 +60,17 @@ def _kept_seconds(keep: str) -> float:
     return math.inf if keep == KEEP_ALL else parse_keep(keep)
 
 
+def network_settings(layout: Layout) -> dict[str, Any]:
+    """Return the listen address and the saved settings that a new node of the folder would get. Skip the files that are damaged."""
+    settings: dict[str, Any] = {}
+    with suppress(StartupRefused):
+        if (options := read_options(layout)) is not None:
+            settings = changed_settings(options) | {"listen_host": options.listen_host}
+    with suppress(StartupRefused):
+        settings |= read_saved(layout.folder)
+    return settings
+
+
 def change_config(config: Path, changes: Changes) -> None:
     """Write the changes into a node's file. Raise `InvalidConfig` if it cannot be used."""
     if changes:
@@ -75,17 +88,22 @@ def adopt_last_start(layout: Layout) -> list[str]:
     unsaved: Changes = {}
     with suppress(*UNUSABLE):  # No node ever depended on this file.
         unsaved = {name: value for name, value in dict(read_json(path)["unsaved"]).items() if name in SHARED}
-    adopted: Changes = {}
+    adopted = _only_closing(unsaved, network_settings(layout))
+    update_saved(layout.folder, adopted)
     for config in filter(read_configured, (folder / "node.toml" for folder in node_folders(layout))):
-        stored = {"allow_origin": ANY_ORIGIN} | read_configured(config)  # That was the default when the record was written.
-        names = [name for name in ACCESS if name in unsaved]
-        opened = closings(stored, unsaved, names)
-        changes = closings(unsaved, stored, [name for name in names if name not in opened])
+        changes = _only_closing(unsaved, read_configured(config))
         change_config(config, changes)
         adopted |= changes
-    update_saved(layout.folder, adopted)
     path.unlink()
     warnings = [f"the setting {name} of the last start is now saved, so that a restart opens nothing" for name in adopted]
     if lost := sorted(unsaved.keys() - adopted.keys()):
         warnings.append(f"the last start did not save {', '.join(lost)}: if you still need that, give it once more")
     return warnings
+
+
+def _only_closing(unsaved: Changes, stored: Mapping[str, Any]) -> Changes:
+    """Return those of an earlier release's `unsaved` settings that permit less than the `stored` ones, and nothing more."""
+    stored = {"allow_origin": ANY_ORIGIN, **stored}  # That was the default when the record was written.
+    names = [name for name in ACCESS if name in unsaved]
+    opened = closings(stored, unsaved, names)
+    return closings(unsaved, stored, [name for name in names if name not in opened])
