@@ -18,6 +18,7 @@ from shardnet.cli.operate.prune import prune
 from shardnet.client.abis.publishing import abi_document
 from shardnet.client.abis.watching import WatchedAbis
 from shardnet.cluster.backups.node_files import NodeReader
+from shardnet.cluster.settings.closed import change_config
 
 PHRASE = "neck paper clown left grid team island hold quantum various immune reason"
 OTHER_PHRASE = "pizza clap cherry curtain mandate clip summer vanish punch abuse board thought"
@@ -283,7 +284,22 @@ def test_node_remembers_only_what_its_variables_close(genesis):
     )
     assert settings_with(SHARDNET_FAUCET="true", SHARDNET_ALLOW_ORIGIN="*").faucet
     plain = settings_with()
-    assert (plain.faucet, plain.allow_origin, plain.unlimited_clients, plain.keep) == (False, ("https://app.example",), (), None)
+    assert (plain.faucet, plain.allow_origin, plain.unlimited_clients, plain.keep) == (False, (), (), None)
+
+
+@pytest.mark.parametrize(
+    ("saved", "variable", "left"),
+    [
+        ("*", "https://a.example", ("https://a.example",)),
+        ("localhost,https://a.example", "localhost,https://b.example", ("localhost",)),
+        ("localhost", "http://localhost:3000", ()),
+    ],
+)
+def test_origin_that_only_a_variable_allows_goes_away_with_it(genesis, saved, variable, left):
+    genesis()
+    change_config(CONFIG, {"allow_origin": saved.split(",")})
+    assert settings_with(SHARDNET_ALLOW_ORIGIN=variable).allow_origin == tuple(variable.split(","))
+    assert settings_with().allow_origin == left
 
 
 def test_prune_and_restore_ignore_the_same_settings_as_a_node(genesis, capsys):

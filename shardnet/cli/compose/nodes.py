@@ -14,6 +14,7 @@ import click
 
 from node.config import NodeConfig, load_config
 from primitives.errors import InvalidConfig, UserError
+from primitives.settings.origins import ANY_ORIGIN, DEFAULT_ORIGINS, parse_origins
 from primitives.settings.table import REQUIRED, SETTINGS
 from primitives.support.texts import printable
 from shardnet.cli.abi_loading import check_abis
@@ -24,7 +25,7 @@ from shardnet.client.abis.files import artifact_files, read_file
 from shardnet.cluster.environment import SHARED, variable_of
 from shardnet.cluster.generation.configs import read_configured
 from shardnet.cluster.layout import Layout
-from shardnet.cluster.settings.closed import change_config, closings
+from shardnet.cluster.settings.closed import OPEN_BY_DEFAULT, change_config, closings
 
 _ABI = "SHARDNET_ABI"
 _HOSTS = "SHARDNET_ALLOWED_HOSTS"
@@ -32,8 +33,6 @@ _STRICT = (*(variable_of(each.name) for each in SETTINGS if each.is_strict), *WI
 _LENIENT = frozenset(map(variable_of, SHARED)).difference(_STRICT)
 """Variables whose invalid values only cause a warning. Compose takes them from the shell, where they may be meant for the host."""
 _REQUIRED_SETTINGS = dict.fromkeys(REQUIRED, "unused")
-_REMEMBERED = ("faucet", "dev_controls", "allow_origin")
-"""Settings whose defaults permit something, so that a missing variable could open it."""
 
 
 def load_compose_config(config: Path | None, flags: Mapping[str, object], workspace: Path) -> NodeConfig:
@@ -59,8 +58,13 @@ def load_compose_config(config: Path | None, flags: Mapping[str, object], worksp
 
 def _remember_closed(config: Path, settings: NodeConfig) -> None:
     """Save in the node's file what its variables close, so that it stays closed in a container that lacks them."""
+    saved = read_configured(config)
+    changes = closings(settings.model_dump(include=set(OPEN_BY_DEFAULT)), saved, OPEN_BY_DEFAULT)
+    if "allow_origin" in changes and ANY_ORIGIN not in (before := parse_origins(saved.get("allow_origin", DEFAULT_ORIGINS))):
+        # A list can close one origin and open another, which must go away with the variable.
+        changes["allow_origin"] = [origin for origin in changes["allow_origin"] if origin in before]
     try:
-        change_config(config, closings(settings.model_dump(include=set(_REMEMBERED)), read_configured(config), _REMEMBERED))
+        change_config(config, changes)
     except (UserError, OSError) as error:
         _warn(f"the variables that close access are not saved ({error}): keep them in .env")
 
