@@ -85,6 +85,9 @@ def raise_fees(stage: Stage) -> None:
 
     This needs development controls. Without them it does nothing, and the scenario starts with low fees.
     """
+    if not get_parameters(stage.chains[0].rpc).developer_controls:
+        return
+    # A node of a private network may refuse the controls that its genesis allows.
     with suppress(CallRefused):
         for chain in stage.chains:
             chain.ask("anvil_setNextBlockBaseFeePerGas", hex(FEE_START))

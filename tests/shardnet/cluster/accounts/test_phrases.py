@@ -97,7 +97,7 @@ def test_part_of_a_phrase_is_not_repeated(tmp_path, capsys):
 
 
 @pytest.mark.parametrize(
-    "text", ["the sale has ended, and no more tickets are sold for the concert", f"f({','.join(['address'] * 12)})", "0x" + "face1" * 12]
+    "text", ["the sale has ended, and no more tickets are sold for the concert", f"f({','.join(['address'] * 12)})", "0x" + "face1" * 8]
 )
 def test_other_long_arguments_stay_in_errors(tmp_path, capsys, text):
     assert run("genesis", "--out", tmp_path, "--nodes", text) == 2
