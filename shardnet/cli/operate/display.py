@@ -19,6 +19,7 @@ from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks, read_message_limit
 from shardnet.cluster.generation.configs import verifying_nodes
 from shardnet.cluster.generation.forgery import forgery_fields
+from shardnet.cluster.generation.keep import running_keep
 from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
@@ -51,6 +52,7 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
                 "metrics": options.metrics_url(node),
                 "p2p_port": options.p2p_port + node,
                 "peer": layout.peer_address(options, node),
+                "keep": running_keep(layout, node),
             }
             for node in options.here
         ],

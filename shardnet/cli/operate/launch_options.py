@@ -93,7 +93,12 @@ class Launch:
     cap_coins: int | None
     is_fresh: bool
     is_confirmed: bool
-    """Whether --fresh may delete the chains without asking."""
+    """Whether --fresh may delete the chains, and SHARDNET_KEEP their history, without asking."""
+
+    @property
+    def keep_of_variable(self) -> str | None:
+        """The value of SHARDNET_KEEP, or None if it is unset or an option overrides it."""
+        return None if self.keep_source == "--keep" else (self.saved | self.unsaved)["keep"]
 
 
 def parse_launch(values: dict[str, Any]) -> Launch:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import partial
@@ -13,9 +12,11 @@ import click
 
 from node.faults.personas.names import check_personas, parse_personas
 from primitives.errors import StartupRefused
+from primitives.settings.retention import spell_keep
 from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import new_accounts, new_alloc
+from shardnet.cli.operate.confirming import confirm_deletion
 from shardnet.cli.operate.launch_options import Launch
 from shardnet.cli.operate.storage_option import new_storage, resumed_storage
 from shardnet.cli.options import require_node
@@ -39,7 +40,7 @@ from shardnet.cluster.given import fresh_options, merge_options
 from shardnet.cluster.ignoring import hide_from_git
 from shardnet.cluster.layout import Layout, Options, changed_settings, is_same_place, node_options, read_options
 from shardnet.cluster.processes import require_free_ports
-from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, closings
+from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, closings, nodes_losing_history
 from shardnet.cluster.settings.saved import require_saved_paths, save_settings
 from shardnet.cluster.supervisor import require_room
 from shardnet.cluster.upgrading.adopted import stored_upgrade
@@ -83,6 +84,8 @@ def prepare(launch: Launch) -> Prepared:
     accounts, allocated = _check_accounts(launch, options, stored)
     misbehaving = _check_personas(layout, options, stored, launch.personas)
     _warn(require_free_ports(options))
+    if stored is not None:
+        _confirm_pruning(launch, stored)
     followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
     if stored is not None and "storage" not in given and not is_development_chain(layout):
         options = replace(options, storage=stored.storage)
@@ -117,6 +120,14 @@ def _check_settings(launch: Launch, options: Options, stored: Options | None) ->
     is_moved = "listen_host" in launch.given and (stored or Options()).listen_host != options.listen_host
     if is_moved and closings(launch.unsaved, changed_settings(options), launch.unsaved.keys() & set(ACCESS)):
         raise StartupRefused("--host is always saved, so the next start would open there what this one closes: leave out --no-save")
+
+
+def _confirm_pruning(launch: Launch, stored: Options) -> None:
+    """Ask before SHARDNET_KEEP deletes history that the nodes have kept so far. The variable may be left over from another network."""
+    keep = launch.keep_of_variable
+    if keep and not launch.is_confirmed and (nodes := nodes_losing_history(launch.layout, stored.here, keep)):
+        loss = f"the history older than {spell_keep(keep)} from node {', '.join(map(str, nodes))} in {launch.layout.folder}"
+        confirm_deletion(launch.keep_source, loss, "unset the variable, or add --yes to confirm")
 
 
 def _check_accounts(launch: Launch, options: Options, stored: Options | None) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:
@@ -196,9 +207,7 @@ def _clear(layout: Layout, yes: bool) -> None:
     if not found and not folders:
         return
     if not yes:
-        if not sys.stdin.isatty():
-            raise StartupRefused(f"--fresh would delete the chains, keys and node.toml files in {layout.folder}: add --yes to confirm")
-        click.confirm(f"Delete the chains, keys and node.toml files in {layout.folder}?", abort=True)
+        confirm_deletion("--fresh", f"the chains, keys and node.toml files in {layout.folder}")
     for folder in folders:
         shutil.rmtree(folder)
     for path in found:

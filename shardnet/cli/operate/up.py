@@ -16,6 +16,7 @@ from shardnet.client.hints import stop_command
 from shardnet.cluster.generation.configs import verifying_nodes
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
+from shardnet.cluster.generation.keep import describe_pruning
 from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
@@ -59,7 +60,8 @@ def _announce(layout: Layout, prepared: Prepared) -> None:
     click.echo(f"starting {describe_size(layout, options)}")
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
-    for line in (*describe_year(options), *describe_growth(options, configured_nodes(layout, options)), *prepared.node_notes()):
+    growth = describe_growth(options, configured_nodes(layout, options))
+    for line in (*describe_year(options), *describe_pruning(layout, options), *growth, *prepared.node_notes()):
         click.echo(line)
     verifying = verifying_nodes(layout, options)
     if not verifying:

@@ -1,11 +1,11 @@
-"""Validates `keep`, the setting for how much history a node retains (docs/guide/configuration.md#pruning)."""
+"""Validates and describes `keep`, the setting for how much history a node retains (docs/guide/configuration.md#pruning)."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from primitives.errors import InvalidConfig
-from primitives.settings.retention import describe_months, is_unlimited, resembles_months, retention_of
+from primitives.settings.retention import describe_months, is_unlimited, resembles_months, retention_of, spell_keep
 from shardnet.cluster.generation.configs import read_configured
 from shardnet.cluster.layout import Layout, Options
 
@@ -33,3 +33,20 @@ def check_configured_keeps(layout: Layout, options: Options) -> list[str]:
         elif keep:
             check_keep(replace(options, keep=keep), f"keep in {config}")
     return list(dict.fromkeys(warnings))
+
+
+def running_keep(layout: Layout, node: int) -> str | None:
+    """Return how much history a node keeps in this run, or None if it does not prune."""
+    keep = str(read_configured(layout.config(node), with_temporary=True).get("keep", ""))
+    return None if is_unlimited(keep) or resembles_months(keep) else keep
+
+
+def describe_pruning(layout: Layout, options: Options) -> list[str]:
+    """Return a line for each `keep` with which some nodes prune in this run."""
+    keeps = {node: running_keep(layout, node) for node in options.here}
+    lines = []
+    for keep in dict.fromkeys(filter(None, keeps.values())):
+        nodes = [str(node) for node in keeps if keeps[node] == keep]
+        where = "every node" if len(nodes) == len(keeps) else f"node {', '.join(nodes)}"
+        lines.append(f"pruning is on at {where}: history older than {spell_keep(keep)} is deleted (--keep all turns it off)")
+    return lines

@@ -77,6 +77,17 @@ def change_config(config: Path, changes: Changes) -> None:
         edit_config(config, partial(with_settings, values=changes))
 
 
+def nodes_losing_history(layout: Layout, nodes: Iterable[int], keep: str | None) -> list[int]:
+    """Return those of the `nodes` that have databases, and would prune more with `keep` than with their saved setting."""
+    losing = []
+    for node in nodes:
+        saved = read_configured(layout.config(node)) or network_settings(layout)
+        data = layout.node(node) / str(saved.get("data_dir", "."))
+        if any(data.glob("*/CURRENT")) and closings(saved, {"keep": keep}, ["keep"]):
+            losing.append(node)
+    return losing
+
+
 def adopt_last_start(layout: Layout) -> list[str]:
     """Save the unsaved settings of an earlier release's last start if they only close something, and delete their record.
 
