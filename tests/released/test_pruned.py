@@ -51,7 +51,7 @@ def hosts_up_to(client, shard, height):
 def test_network_from_a_release_still_runs_after_pruning_and_an_observer_can_join_it(release, tmp_path):
     recorded, layout = unpack(release, tmp_path), Layout(tmp_path / "network")
     keep = format_keep(keep_seconds_min(load_genesis(layout.genesis).parameters))
-    nodes = json.loads(shardnet(layout.folder, "prune", "--keep", keep, "--json"))["nodes"]
+    nodes = json.loads(shardnet(layout.folder, "prune", "--keep", keep, "--yes", "--json"))["nodes"]
     assert all(chain["removed"] >= 15 for node in nodes for chain in node["chains"])
     begins = [chain["begins"] for chain in nodes[0]["chains"]]
     blocks = [row for row in recorded["network"] if row["method"] in ("eth_getBlockByNumber", "eth_getBlockReceipts")]
@@ -80,7 +80,7 @@ def test_dev_chain_from_a_release_can_revert_to_its_snapshot_after_pruning(relea
         clients[0].call("anvil_mine", hex(130))
         clients[0].call("evm_increaseTime", 600)
         shardnet(folder, *transfer)
-    (node,) = json.loads(shardnet(folder, "prune", "--keep", "2m", "--json"))["nodes"]
+    (node,) = json.loads(shardnet(folder, "prune", "--keep", "2m", "--yes", "--json"))["nodes"]
     assert node["chains"][0]["removed"] > 0
     with started(folder) as (_, clients):
         shardnet(folder, *transfer)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from contextlib import nullcontext
 from dataclasses import asdict
@@ -12,14 +13,16 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
-from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, retention_of, spell_keep
+from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, resembles_months, retention_of, spell_keep
 from primitives.support.texts import printable
+from shardnet.cli.operate.confirming import confirm_deletion
 from shardnet.cli.operate.stored_keep import without_months
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.client.format import counted
 from shardnet.client.hints import shell_word, start_command, stop_command
-from shardnet.cluster.environment import shared_variables
+from shardnet.cluster.environment import shared_variables, variable_of
+from shardnet.cluster.generation.configs import read_configured
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.processes import find_nodes
 from shardnet.cluster.supervisor import find_supervisor, lock_folder, require_no_prune
@@ -44,8 +47,9 @@ class _Job(NamedTuple):
 @data_dir
 @click.option("--config", type=_FILE, help="In place of --data-dir: the TOML file of one node.")
 @click.option("--genesis", type=_FILE, help="Genesis file, if --data-dir is the folder of an observer.")
+@click.option("--yes", is_flag=True, help="Do not ask before pruning an archive node, which has no keep setting.")
 @as_json
-def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path | None, as_json: bool) -> None:
+def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path | None, yes: bool, as_json: bool) -> None:
     """Delete old blocks and states of a stopped network or node, and free their disk space.
 
     It is safe to interrupt the command and to run it again.
@@ -53,11 +57,15 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
     if config is not None and (genesis or click.get_current_context().get_parameter_source("data_dir") is not ParameterSource.DEFAULT):
         raise click.UsageError("--config conflicts with --data-dir and --genesis: leave those two out")
     layout = Layout(data_dir) if config is None and genesis is None else None
-    configs = _load_configs(layout, config, genesis, data_dir, keep)
+    configs, files = _load_configs(layout, config, genesis, data_dir, keep)
     if keep is None:
         configs = {name: without_months(each) for name, each in configs.items()}
     jobs = _plan(configs, keep)
     with nullcontext() if layout is None else lock_folder(layout, is_prune=True):
+        archives = [job.name for job in jobs if job.retention is not None and _is_archive(configs[job.name], files.get(job.name))]
+        if archives and not yes:
+            cause = variable_of("keep") if keep is None else "--keep"
+            confirm_deletion(cause, f"old blocks where all history is kept so far ({', '.join(archives)})")
         try:
             entries = [_run(job, as_json) for job in jobs]
         except KeyboardInterrupt:
@@ -73,15 +81,15 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
 
 def _load_configs(
     layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path, keep: str | None
-) -> dict[str, NodeConfig]:
-    """Return the configurations of the nodes to prune, keyed by display name. Raise `StartupRefused` if their network is running."""
+) -> tuple[dict[str, NodeConfig], dict[str, Path]]:
+    """Return the settings and the files of the nodes to prune, keyed by display name. Raise `StartupRefused` if their network runs."""
     from node.config import load_config
     from shardnet.cli.compose.nodes import usable_environment
     from shardnet.cluster.pruning import has_data
 
     if layout is None:
         observer = {"genesis": genesis, "data_dir": data_dir, "node_key": data_dir / "node.key"} if config is None else {}
-        return {"node": load_config(config, usable_environment(), observer)}
+        return {"node": load_config(config, usable_environment(), observer)}, {} if config is None else {"node": config}
     if has_data(data_dir) and not layout.network.exists():
         raise StartupRefused(f"{data_dir} is the folder of one node: name its node.toml with --config, or add --genesis")
     require_no_network_elsewhere(layout)
@@ -92,9 +100,16 @@ def _load_configs(
         up = start_command(layout.folder)
         up += f" --keep {shell_word(printable(keep or '24h'))}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
-    present = [node for node in options.here if layout.node(node).exists()]
+    files = {f"node {node}": layout.config(node) for node in options.here if layout.node(node).exists()}
     environment = shared_variables(usable_environment())
-    return {f"node {node}": load_config(layout.config(node), environment) for node in present}
+    return {name: load_config(path, environment) for name, path in files.items()}, files
+
+
+def _is_archive(config: NodeConfig, file: Path | None) -> bool:
+    """Return whether a node keeps all history when it runs. Only under Compose does it get the same variables as this command."""
+    saved = read_configured(file).get("keep") if file else None
+    keep = str((config.keep if os.environ.get("COMPOSE_WORKSPACE") else saved) or "")
+    return is_unlimited(keep) or resembles_months(keep)
 
 
 def _plan(configs: dict[str, NodeConfig], keep: str | None) -> list[_Job]:

@@ -117,7 +117,7 @@ def test_validator_restores_all_chains_after_the_other_nodes_pruned_their_histor
     cluster.wait_growth(MAJOR, kept_blocks(cluster.genesis.parameters), heights(cluster), GROWTH_SECONDS)
     cluster.kill(OTHER)
     cluster.kill(MAJOR)
-    done = run_command("prune", "--keep", "16s", "--config", str(cluster.layout.config(MAJOR)), "--json")
+    done = run_command("prune", "--keep", "16s", "--yes", "--config", str(cluster.layout.config(MAJOR)), "--json")
     assert done.returncode == 0, done.stdout + done.stderr
     cluster.start(MAJOR, ABSENT)
     cluster.wait_ready(MAJOR)

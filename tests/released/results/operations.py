@@ -96,6 +96,6 @@ def _maintain(session: Session, backup: Path) -> None:
     session.show("down")
     session.show("backup", str(backup))
     session.show("restore", str(backup))
-    session.show("prune", "--keep", "1h")
+    session.show("prune", "--keep", "1h", "--yes")
     session.show("start")
     session.show("stop")

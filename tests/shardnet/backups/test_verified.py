@@ -59,5 +59,5 @@ def test_prune_keeps_the_records_and_needs_no_compiler(tmp_path):
     records = add_records(tmp_path / "solo/node-0")
     before = files(records)
     name_missing_compilers(records.parent)
-    assert "pruning" in run("prune", "--keep", "1h", "--data-dir", tmp_path / "solo")
+    assert "pruning" in run("prune", "--keep", "1h", "--yes", "--data-dir", tmp_path / "solo")
     assert files(records) == before

@@ -55,12 +55,12 @@ def network(record, tmp_path):
 
 
 def prune(capsys, *words):
-    assert run("prune", *words, "--json") == 0
+    assert run("prune", *words, "--yes", "--json") == 0
     return json.loads(capsys.readouterr().out)
 
 
 def one(network, node=0):
-    return "--config", Layout(network).config(node), "--keep", "32s"
+    return "--config", Layout(network).config(node), "--keep", "32s", "--yes"
 
 
 def files(folder):
@@ -93,8 +93,24 @@ def test_prune_uses_each_nodes_own_keep_setting(network, capsys):
     ]
     assert pruned["bytes_after"] == sum(path.stat().st_size for path in network.glob("node-1/*/*")) < pruned["bytes_before"] / 2
     assert told["bytes_before"] - told["bytes_after"] == pruned["bytes_before"] - pruned["bytes_after"]
-    assert run("prune", "--data-dir", network / "node-1", "--genesis", network / "genesis.json", "--keep", "32s") == 0
+    assert run("prune", "--data-dir", network / "node-1", "--genesis", network / "genesis.json", "--keep", "32s", "--yes") == 0
     assert "node  shard 0: nothing to remove" in capsys.readouterr().out
+
+
+def test_archive_node_is_pruned_only_after_confirmation(network, capsys, monkeypatch):
+    config = Layout(network).config(1)
+    config.write_text('keep = "1h"\n' + config.read_text())
+    before = files(network)
+    assert run("prune", "--data-dir", network, "--keep", "32s") == 2
+    assert "(node 0, node 2, node 3): add --yes" in capsys.readouterr().err
+    assert run("prune", "--data-dir", network / "node-0", "--genesis", network / "genesis.json", "--keep", "32s") == 2
+    monkeypatch.setenv("SHARDNET_KEEP", "32s")
+    assert run("prune", "--data-dir", network) == 2
+    assert "SHARDNET_KEEP would delete" in capsys.readouterr().err
+    assert files(network) == before
+    assert run("prune", "--config", config, "--keep", "32s") == 0
+    monkeypatch.setenv("COMPOSE_WORKSPACE", str(network))
+    assert run("prune", "--config", Layout(network).config(0)) == 0
 
 
 def test_beacon_blocks_are_pruned_even_if_the_stored_checkpoint_is_old(network, capsys):
@@ -144,7 +160,7 @@ def test_prune_command_in_progress_is_not_mistaken_for_a_running_network(network
         return {"bytes_before": 0, "bytes_after": 0}
 
     monkeypatch.setattr(command, "_run", meanwhile)
-    assert run("prune", "--data-dir", network, "--keep", "32s") == 0
+    assert run("prune", "--data-dir", network, "--keep", "32s", "--yes") == 0
     assert "all nodes" in capsys.readouterr().out
 
 
@@ -182,7 +198,7 @@ def test_interrupted_prunes_give_the_same_result_as_one_complete_run(network, tm
 
 def test_prune_keeps_snapshots_intact_and_reports_their_size(record, tmp_path, capsys, monkeypatch):
     solo = shutil.copytree(record / "solo", tmp_path / "solo")
-    folder, words = solo / "node-0", ("--data-dir", solo, "--keep", "2m")
+    folder, words = solo / "node-0", ("--data-dir", solo, "--keep", "2m", "--yes")
     before, snapshots = contents(folder), Snapshots(folder, ("node", "shard-0", "shard-1"))
     taken = snapshots.take()
     monkeypatch.setattr(command, "retention_of", lambda *_: Retention(0, 0))
