@@ -83,7 +83,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
         return
     click.echo(printable(f"restored {counted(done.nodes, 'nodes')} in {data_dir}, with restore id {done.restore_id}"))
     if done.replaced is not None:
-        click.echo(printable(f"the previous folder is now {done.replaced}: never start it, and delete it when all is well"))
+        click.echo(printable(f"the previous folder is now {done.replaced}: delete it when all is well"))
     if not done.is_whole_network and given_id == actions.NEW:
         click.echo(f"restore the other machines with --id {done.restore_id}")
     click.echo("nodes that kept later data are refused until they start with an empty folder")

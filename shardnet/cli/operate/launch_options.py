@@ -16,6 +16,7 @@ from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors
 from shardnet.cli.options import compilers, data_dir, delivery_nonces, given_options, network_options, stacked
+from shardnet.cluster.backups.guard import refuse_saved_copy
 from shardnet.cluster.environment import SHARED
 from shardnet.cluster.generation.storage import STORAGE_VARIABLE
 from shardnet.cluster.given import new_options
@@ -108,6 +109,7 @@ def parse_launch(values: dict[str, Any]) -> Launch:
         check_abis(values["abi"])
     values |= {name: values[name] or None for name in ("abi", "compilers")}
     layout = Layout(values["data_dir"])
+    refuse_saved_copy(layout.folder)
     flags = given_options(dict(values))
     # click has read the variable of --storage.
     variables = {name: text for name, text in os.environ.items() if name != STORAGE_VARIABLE}

@@ -16,6 +16,7 @@ from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.operate.stored_keep import without_months
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.signals import until_ctrl_c
+from shardnet.cluster.backups.guard import refuse_saved_copy
 from shardnet.cluster.ignoring import hide_from_git
 
 if TYPE_CHECKING:
@@ -83,6 +84,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         check_abis(settings.abi)
     if flags["keep"] is None:
         settings = without_months(settings)
+    refuse_saved_copy(settings.data_dir, settings.data_dir.resolve().parent)
     _hide_keys(settings, is_observer=config is None)
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)

@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
+from node.hosting.names import STORE
 from primitives.settings.restore_ids import restore_timestamp
 from shardnet.client.files import sync
 from shardnet.cluster.backups.replacing import ID_FILE, last_restore
@@ -58,6 +59,21 @@ def find_differences(backup: Path, copy: Path, files: Iterable[Path]) -> list[st
     if len(names) > DIFFERENCES_SHOWN_MAX:
         warnings.append(f"{len(names) - DIFFERENCES_SHOWN_MAX:,} more files differ from {path}")
     return warnings
+
+
+def is_unused_backup(folder: Path) -> bool:
+    """Return whether `folder` has a list, and nodes' stores that nothing has opened since the list was written.
+
+    The list alone proves nothing. A network in use has it too if it began as a plain copy of a backup, or if release 0.5.0 restored it.
+    """
+    try:
+        listed, _ = _read_list(folder / LIST_FILE)
+        stores = [path.parent for pattern in (STORE, f"*/{STORE}") for path in folder.glob(f"{pattern}/CURRENT")]
+        # LevelDB replaces these files whenever it opens a database.
+        files = (path for store in stores for pattern in ("CURRENT", "MANIFEST-*", "*.log") for path in store.glob(pattern))
+        return bool(stores) and all(listed.get(_escaped(str(path.relative_to(folder)))) == _checksum(path) for path in files)
+    except (OSError, ValueError):
+        return False
 
 
 def _is_inherited(listed: dict[bytes, bytes], folder: Path) -> bool:
