@@ -40,7 +40,7 @@ from shardnet.cluster.given import fresh_options, merge_options
 from shardnet.cluster.ignoring import hide_from_git
 from shardnet.cluster.layout import Layout, Options, changed_settings, is_same_place, node_options, read_options
 from shardnet.cluster.processes import require_free_ports
-from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, closings, nodes_losing_history
+from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, close_again, closings, node_settings_by_file, nodes_losing_history
 from shardnet.cluster.settings.saved import require_saved_paths, save_settings
 from shardnet.cluster.supervisor import require_room
 from shardnet.cluster.upgrading.adopted import stored_upgrade
@@ -89,11 +89,14 @@ def prepare(launch: Launch) -> Prepared:
     followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
     if stored is not None and "storage" not in given and not is_development_chain(layout):
         options = replace(options, storage=stored.storage)
+    deleted = node_settings_by_file(layout) if launch.is_fresh else {}
     if launch.is_fresh:
         _clear(layout, launch.is_confirmed)
     require_room(layout.folder)
     hide_from_git(layout.folder)
     _write(layout, options, stored, accounts, allocated)
+    if deleted:
+        _warn(close_again(layout, deleted, launch.saved))
     # The trusted root of the deleted chains would halt the new ones.
     save_settings(layout, options, ({"trusted_root": None} if launch.is_fresh else {}) | launch.saved)
     options = replace(options, **node_options(launch.unsaved))

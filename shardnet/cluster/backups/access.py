@@ -16,7 +16,7 @@ from shardnet.cluster.generation.configs import edit_config, node_folders, read_
 from shardnet.cluster.generation.toml_edits import set_values
 from shardnet.cluster.layout import Layout, Options, changed_settings, is_copied, node_options, read_options, write_options
 from shardnet.cluster.settings.changes import Changes
-from shardnet.cluster.settings.closed import ACCESS, LAST_START_FILE, OPEN_BY_DEFAULT, change_config, closings, network_settings
+from shardnet.cluster.settings.closed import ACCESS, LAST_START_FILE, change_config, closings, closings_of_others, network_settings
 from shardnet.cluster.settings.file import read_saved, update_saved
 
 _HOST = "listen_host"
@@ -55,9 +55,7 @@ def keep_closed(folder: Path, draft: Path) -> list[str]:
 
 def _closings_of_lost_node(network: dict[str, Any], nodes: list[dict[str, Any]], found: dict[str, Any]) -> Changes:
     """Return the changes for a node that has no present file. Under Compose, only the other `nodes` remember what is closed."""
-    changes: Changes = {}
-    for other in nodes:
-        changes |= closings(other, found | changes, OPEN_BY_DEFAULT)
+    changes = closings_of_others(nodes, found)
     if network:
         # A node's host names include those of the network's machines, which are never saved.
         changes |= closings(network, found | changes, [name for name in ACCESS if name != "allowed_hosts"])

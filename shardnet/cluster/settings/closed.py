@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -41,6 +41,14 @@ def closings(wanted: Mapping[str, Any], found: Mapping[str, Any], names: Iterabl
     return changes
 
 
+def closings_of_others(others: Iterable[Mapping[str, Any]], found: Mapping[str, Any]) -> Changes:
+    """Return the changes for a node without earlier settings: whatever is open by default, but closed in any of the `others`."""
+    changes: Changes = {}
+    for other in others:
+        changes |= closings(other, {**found, **changes}, OPEN_BY_DEFAULT)
+    return changes
+
+
 def _value(settings: Mapping[str, Any], name: str) -> Any:
     value = effective_values({name: settings.get(name)})[name]
     if name == "keep" and (value is None or resembles_months(value)):
@@ -75,6 +83,23 @@ def change_config(config: Path, changes: Changes) -> None:
     """Write the changes into a node's file. Raise `InvalidConfig` if it cannot be used."""
     if changes:
         edit_config(config, partial(with_settings, values=changes))
+
+
+def node_settings_by_file(layout: Layout) -> dict[Path, dict[str, Any]]:
+    """Return the saved settings of each node in the folder, by the path of its file. Skip the files that are damaged."""
+    configs = (folder / "node.toml" for folder in node_folders(layout))
+    return {config: settings for config in configs if (settings := read_configured(config))}
+
+
+def close_again(layout: Layout, before: Mapping[Path, Mapping[str, Any]], given: Collection[str]) -> list[str]:
+    """Close in a new network's files what was closed in the files `before` --fresh, except the `given` settings. Return warnings."""
+    kept: set[str] = set()
+    for config, found in node_settings_by_file(layout).items():
+        closed = closings(before[config], found) if config in before else closings_of_others(before.values(), found)
+        changes = {name: value for name, value in closed.items() if name not in given}
+        change_config(config, changes)
+        kept |= changes.keys()
+    return [f"the setting {name} of a deleted node.toml is carried over, so that --fresh opens nothing" for name in sorted(kept)]
 
 
 def nodes_losing_history(layout: Layout, nodes: Iterable[int], keep: str | None) -> list[int]:
