@@ -41,7 +41,7 @@ from shardnet.cluster.ignoring import hide_from_git
 from shardnet.cluster.layout import Layout, Options, changed_settings, is_same_place, node_options, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.settings.closed import ACCESS, adopt_last_start, close_again, closings, node_settings_by_file, nodes_losing_history
-from shardnet.cluster.settings.saved import require_saved_paths, save_settings
+from shardnet.cluster.settings.saved import require_saved_paths, save_closings, save_settings
 from shardnet.cluster.supervisor import require_room
 from shardnet.cluster.upgrading.adopted import stored_upgrade
 
@@ -94,6 +94,8 @@ def prepare(launch: Launch) -> Prepared:
         _clear(layout, launch.is_confirmed)
     require_room(layout.folder)
     hide_from_git(layout.folder)
+    if launch.is_fresh or (stored is not None and not is_same_place(options, stored)):
+        save_closings(layout, options, launch.saved)
     _write(layout, options, stored, accounts, allocated)
     if deleted:
         _warn(close_again(layout, deleted, launch.saved))

@@ -14,6 +14,7 @@ from primitives.errors import StartupRefused, UserError
 from shardnet.cluster.generation.configs import edit_config, read_configured, with_settings
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, changed_settings, flag, is_copied, write_options
 from shardnet.cluster.settings.changes import PATH_LISTS, Changes, check_paths
+from shardnet.cluster.settings.closed import ACCESS, change_config, closings, network_settings
 from shardnet.cluster.settings.file import read_saved, update_saved
 
 _HOSTS = "allowed_hosts"
@@ -29,6 +30,15 @@ def save_settings(layout: Layout, options: Options, changes: Changes) -> None:
     update_saved(layout.folder, changes)
     if not is_copied(layout):
         write_options(layout, options)
+
+
+def save_closings(layout: Layout, options: Options, changes: Changes) -> None:
+    """Save only those of the changes that close something. Call this before writing a listen address, in case the command is killed."""
+    names = [name for name in ACCESS if name in changes]
+    for node in options.here:
+        if found := read_configured(layout.config(node)):
+            change_config(layout.config(node), closings(changes_of_node(layout, node, changes), found, names))
+    update_saved(layout.folder, closings(changes, network_settings(layout), names))
 
 
 def changes_of_node(layout: Layout, node: int, changes: Changes) -> Changes:
