@@ -55,15 +55,25 @@ def ignore_in_git(path: Path) -> None:
     file = path.parent / ".gitignore"
     old = os.fsdecode(file.read_bytes()) if file.exists() else ""
     rule = "/" + re.sub(r"[\\*?\[ ]", r"\\\g<0>", path.name).replace("\n", "?")
-    is_ignored = False
-    for line in old.splitlines():  # The last rule that matches decides.
-        if line == rule or fnmatchcase(path.name, line.removeprefix("!").removeprefix("/")):
-            is_ignored = not line.startswith("!")
-    if not is_ignored:
+    if needs_rule(old, path.name, rule):
         separator = "\n" if old and not old.endswith("\n") else ""
         with file.open("ab") as output:
             output.write(os.fsencode(f"{separator}{rule}\n"))
         sync(file)
+
+
+def needs_rule(gitignore: str, name: str, rule: str) -> bool:
+    """Return whether the text of a `.gitignore` may let Git stage a file `name` that `rule` would ignore.
+
+    A rule that starts with a slash is for the file beside the `.gitignore`. Any other rule is for the files in subfolders too.
+    """
+    is_needed = True
+    for line in gitignore.splitlines():  # The last rule that matches decides.
+        if line.startswith("!"):
+            is_needed |= fnmatchcase(name, line[1:].rstrip().rpartition("/")[2])
+        elif line == rule or fnmatchcase(name, line.removeprefix("/") if rule.startswith("/") else line):
+            is_needed = False
+    return is_needed
 
 
 def sync(path: Path) -> None:

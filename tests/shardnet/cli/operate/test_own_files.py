@@ -3,6 +3,8 @@
 import shutil
 import subprocess
 
+import pytest
+
 from shardnet.cluster.layout import Layout
 from tests.shardnet.cli.operate.test_keep import start as start
 from tests.shardnet.cli.operate.test_own_accounts import PHRASE
@@ -23,6 +25,21 @@ def test_new_folders_are_ignored_and_an_existing_one_from_its_next_start(start, 
     assert addable(tmp_path) == []
     (tmp_path / "net/.gitignore").unlink()
     assert (start(), addable(tmp_path)) == (0, [])
+
+
+@pytest.mark.parametrize("rules", [None, "*\n!*/\n!*.json\n", "*\n!*/\n!**/*.json\n", "/*.key\n/validator-keys.json"])
+def test_users_files_stay_visible_and_the_keys_do_not(start, tmp_path, rules):
+    folder = tmp_path / "net"
+    folder.mkdir()
+    (folder / "package.json").touch()
+    if rules is not None:
+        (folder / ".gitignore").write_text(rules)
+    assert start("--nodes", 1, "--mnemonic", PHRASE) == 0
+    written = (folder / ".gitignore").read_text()
+    assert (start(), (folder / ".gitignore").read_text()) == (0, written)
+    found = addable(tmp_path)
+    assert "net/package.json" in found
+    assert [name for name in found if "key" in name or "accounts" in name] == []
 
 
 def test_folder_with_the_users_own_gitignore_hides_only_the_keys(start, tmp_path):
