@@ -75,8 +75,8 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
     if done.changed_settings:
         names = ", ".join(done.changed_settings)
         _warn(f"the settings in {names} went back too: repeat any later change before you start")
-    if done.kept_settings:
-        _warn(f"the present values of {', '.join(done.kept_settings)} stay, because those of the backup permit more")
+    for name in done.kept_settings:
+        _warn(f"the setting {name} keeps its present value, because the backup's value permits more")
     if as_json:
         replaced = None if done.replaced is None else str(done.replaced)
         print_json({"data_dir": str(data_dir.resolve()), "restore_id": done.restore_id, "nodes": done.nodes, "replaced": replaced})

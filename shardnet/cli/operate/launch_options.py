@@ -25,6 +25,14 @@ from shardnet.cluster.settings.changes import Changes, read_changes
 
 _ONE_TIME = frozenset(each.name for each in SETTINGS if each.is_one_time)
 
+
+class _SettingName(click.Choice[str]):
+    """The name of a setting, which may have hyphens in place of its underscores."""
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        return super().convert(value.replace("-", "_"), param, ctx)
+
+
 launch_options = stacked(
     network_options(),
     access_options,
@@ -60,7 +68,7 @@ launch_options = stacked(
     click.option(
         "--forget",
         multiple=True,
-        type=click.Choice(sorted(SHARED - _ONE_TIME - {"storage"})),
+        type=_SettingName(sorted(SHARED - _ONE_TIME - {"storage"})),
         metavar="SETTING",
         help="Return a saved setting, such as compilers or allowed_hosts, to its default. May be repeated.",
     ),
