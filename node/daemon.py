@@ -15,6 +15,7 @@ from node.admission import restart
 from node.components.assembly import create_components
 from node.components.base import create_base
 from node.config import NodeConfig
+from node.controls.offer import warn_if_unavailable
 from node.core.core import Core
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
@@ -92,6 +93,7 @@ async def _run_node(
 ) -> None:
     """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
+    warn_if_unavailable(identity.genesis, config.dev_controls)
     persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)

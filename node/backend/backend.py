@@ -35,6 +35,7 @@ from primitives.errors import ControlReason, InvalidControl, InvalidQuery
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from primitives.receipts import Bundle, CrossShardReceipt, Summary
+from primitives.settings.controls import NO_CONTROLS
 from shard.views import OutgoingReceipt
 
 CONTROLS_OFF = (
@@ -324,11 +325,7 @@ def require_dev_mode(core: Core) -> None:
     """Check that development controls are enabled and that this node runs the genesis validators. Raise `InvalidControl` otherwise."""
     context = core.context
     if not context.parameters.developer_controls:
-        raise InvalidControl(
-            ControlReason.NOT_GRANTED,
-            "this network has no development controls, because several validators must agree on every block: start a network of one "
-            "node with shardnet start --nodes 1 --data-dir .shardnet-solo",
-        )
+        raise InvalidControl(ControlReason.NOT_GRANTED, NO_CONTROLS)
     if not isinstance(core.production, DeveloperProduction):
         if context.local:
             raise InvalidControl(ControlReason.NOT_ALONE, "this node's validators joined later: use the network's first node")

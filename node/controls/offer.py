@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import logging
+
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.genesis import Genesis
+from primitives.settings.controls import NO_CONTROLS
+from primitives.support.log_events import LogEvent
+
+_LOG = logging.getLogger(__name__)
 
 
 def offers_controls(genesis: Genesis, setting: bool | None) -> bool:
@@ -15,3 +21,9 @@ def offers_controls(genesis: Genesis, setting: bool | None) -> bool:
     if setting is not None:
         return setting
     return bool(genesis.accounts) and genesis.accounts[0].address == bytes.fromhex(TEST_ACCOUNTS[0].address[2:])
+
+
+def warn_if_unavailable(genesis: Genesis, setting: bool | None) -> None:
+    """Log a warning if the setting `dev_controls` requests controls that the genesis does not allow."""
+    if setting and not genesis.parameters.developer_controls:
+        _LOG.warning(LogEvent("dev_controls_ignored", "{reason}", reason=NO_CONTROLS))

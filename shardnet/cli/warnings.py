@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import click
 
+from primitives.settings.controls import NO_CONTROLS
 from primitives.settings.message_limit import OPTION, SAFE_MESSAGES_MIN
 from primitives.support.texts import printable
 from shardnet.cluster.environment import explain_ignored
@@ -40,6 +41,12 @@ def warn_if_exposed(host: str) -> None:
             "anyone who can reach the ports can spend their coins",
             err=True,
         )
+
+
+def warn_of_missing_controls(options: Options, has_controls: bool) -> None:
+    """Warn if the options request the development controls, unless the genesis `has_controls`."""
+    if options.dev_controls and not has_controls:
+        click.echo(f"warning: {NO_CONTROLS}", err=True)
 
 
 def warn_of_open_access(options: Options, has_own_accounts: bool) -> None:

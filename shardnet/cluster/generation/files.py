@@ -6,6 +6,7 @@ import json
 import secrets
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import tomlkit
@@ -15,7 +16,7 @@ from node.hosting.names import STORE
 from node.hosting.predeployed import advise_cap, genesis_accounts
 from p2p.node_key import load_or_create_identity
 from primitives import bls
-from primitives.dev_accounts import COIN
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from primitives.economy import EconomyRules
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.genesis import ACCOUNTS_MAX, SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
@@ -48,6 +49,7 @@ def write_network(
     has_spare: bool = True,
     accounts: Accounts | None = None,
     alloc: Sequence[GenesisAccount] = (),
+    allows_controls: bool = False,
 ) -> Genesis:
     """Write a new network into the folder `out` and return its genesis. Raise `InvalidConfig` for an invalid option.
 
@@ -58,6 +60,7 @@ def write_network(
         has_spare: if True, the first `ARCHIVE_NODES` nodes run every shard, even those whose committees they are not on.
         accounts: the network's own accounts, or None for the public ones.
         alloc: further accounts of every shard, which may have code and storage.
+        allows_controls: if True, the genesis of a single node allows the development controls, even if `options` do not request them.
     """
     options.check()
     check_keep(options)
@@ -65,7 +68,7 @@ def write_network(
     if hosts and len(hosts) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
     secret_keys = [_draw_secret_key() for _ in range(options.validators)]
-    genesis = _make_genesis(options, secret_keys, accounts or PUBLIC, alloc)
+    genesis = _make_genesis(replace(options, dev_controls=True) if allows_controls else options, secret_keys, accounts or PUBLIC, alloc)
     layout = Layout(out)
     with sole_writer(out):
         _require_unused(layout)
@@ -207,10 +210,12 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
 def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Accounts, alloc: Sequence[GenesisAccount]) -> Genesis:
     # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
+    # The controls make unsigned transactions valid, so a validator that joins could spend from any account.
+    wants_controls = options.dev_controls is True or accounts.numbered[0].address == TEST_ACCOUNTS[0].address
     timestamp = int(time.time())
     parameters = Parameters(
         **fork_parameters(options.fork_options, timestamp),
-        developer_controls=options.nodes == 1,
+        developer_controls=options.nodes == 1 and wants_controls,
         shard_count=options.shards,
         chain_id_base=options.chain_id_base,
         block_time_ms=options.block_time_ms,

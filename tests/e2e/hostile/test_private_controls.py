@@ -32,13 +32,13 @@ CONTROLS = (
 )
 
 
-def require_no_controls(client: Client) -> None:
+def require_no_controls(client: Client, advice: str) -> None:
     for call in CONTROLS:
-        with pytest.raises(CallRefused, match="start it with --dev-controls"):
+        with pytest.raises(CallRefused, match=advice):
             client.call(*call)
 
 
-def test_controls_are_off_until_requested_and_their_blocks_outlast_them(tmp_path: Path) -> None:
+def test_controls_need_a_request_at_creation_and_their_blocks_outlast_them(tmp_path: Path) -> None:
     options = make_options(1, shards=1)
     ports = ("--rpc-port", options.rpc_port, "--p2p-port", options.p2p_port, "--metrics-port", options.metrics_port)
     (tmp_path / "team.txt").write_text(f"{MEMBER} 5\n")
@@ -57,15 +57,18 @@ def test_controls_are_off_until_requested_and_their_blocks_outlast_them(tmp_path
             run("stop")
 
     with started("--nodes", 1, "--shards", 1, "--block-time", 0.25, "--funded-accounts", tmp_path / "team.txt", *ports) as client:
-        require_no_controls(client)
+        require_no_controls(client, "create a network of one node that has them")
+        run("send", "--from", 0, "--to", STRANGER, "--value", 1)
     with started("--dev-controls") as client:
+        require_no_controls(client, "create a network of one node that has them")
+    with started("--fresh", "--yes", "--dev-controls", "--funded-accounts", tmp_path / "team.txt") as client:
         sent = client.call("eth_sendUnsignedTransaction", THEFT)
         wait_for("the unsigned transfer", lambda: try_call(client, "eth_getTransactionReceipt", sent))
         raw = client.call("eth_getRawTransactionByHash", sent)
         client.call("anvil_setBalance", STRANGER, hex(7 * COIN))
         client.call("evm_setAutomine", False)
     with started("--no-dev-controls") as client:
-        require_no_controls(client)
+        require_no_controls(client, "start it with --dev-controls")
         with pytest.raises(CallRefused, match="is not impersonated"):
             client.call("eth_sendRawTransaction", raw)
         assert client.call("debug_traceTransaction", sent, {"tracer": "callTracer"})["from"] == MEMBER

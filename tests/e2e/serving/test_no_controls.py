@@ -25,5 +25,5 @@ SOMEBODY = "0x" + "5b" * 20
     ids=lambda order: order[0],
 )
 def test_developer_controls_are_refused_on_a_multi_node_network(cluster: NodeCluster, order: tuple[str, ...]) -> None:
-    with pytest.raises(CallRefused, match="several validators must agree on every block: start a network of one node"):
+    with pytest.raises(CallRefused, match="create a network of one node that has them"):
         cluster.client().call(*order)
