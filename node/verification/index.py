@@ -72,7 +72,7 @@ class Index:
             return sum(map(len, self._files.values())) if code_hash is None else len(self._files.get(code_hash, ()))
 
     def of_code(self, code_hash: bytes) -> list[Entry]:
-        """Return a code's entries, that of its main file first. A code without a main file has none."""
+        """Return a code's entries, that of its main file first."""
         with self._lock:
             self._refresh()
             if main_name(code_hash) in (files := self._files.get(code_hash, {})):
@@ -94,18 +94,10 @@ class Index:
             entries = (entry for code_hash in self._files for entry in self._of_code(code_hash))
             return heapq.nsmallest(count, (entry for entry in entries if text in entry.name.lower()), order)
 
-    def orphans(self) -> list[str]:
-        """Return the names of the files whose code has no main file."""
-        with self._lock:
-            self._refresh()
-            return [name for code_hash, files in self._files.items() if main_name(code_hash) not in files for name in files]
-
     def _of_code(self, code_hash: bytes) -> list[Entry]:
         files = self._files.get(code_hash, {})
         main = main_name(code_hash)
-        if main not in files:
-            return []
-        names = [main, *sorted(files.keys() - {main})]
+        names = sorted(files, key=lambda name: (name != main, name))
         return [entry for name in names if (entry := self._entry(code_hash, name, files[name]))]
 
     def _entry(self, code_hash: bytes, name: str, stamp: _Stamp) -> Entry | None:

@@ -9,7 +9,7 @@ import trio
 
 from node.verification.chain import Chain
 from node.verification.deployments import Deployments
-from node.verification.index import Entry, main_name
+from node.verification.index import Entry
 from node.verification.jobs import Metrics
 from node.verification.limits import CREATION_CODES_COMPARED_MAX, ENTRIES_PER_CALL, SEARCH_RESULTS_MAX
 from node.verification.messages import Record
@@ -35,10 +35,9 @@ class Lookup:
         """Return the record that an address shows, and the address that lends it, if any. Without `address`, return the main record."""
         if self._records is None:
             return None
-        file_name = main_name(code_hash)
         lender = ""
+        await self._charge_entries(chain, code_hash)
         if address:
-            await self._charge_entries(chain, code_hash)
             entries = await self._in_thread(self._records.index.of_code, code_hash)
             target = Target(0, "")
             if any(entry.origin for entry in entries):
@@ -50,6 +49,8 @@ class Lookup:
                 return None
             file_name = choice.entry.file_name
             lender = choice.lender
+        else:
+            file_name = await self._in_thread(self._records.main_file, code_hash)
         if not (size := await self._in_thread(self._records.size, file_name)):
             return None
         # The client pays first, or each refused request would still make the node decode megabytes.

@@ -1,7 +1,7 @@
 """Stores one JSON file for each record. Deleting a file removes its record at once.
 
 A code's first record is its main file, until an exact match takes the place of a partial one. Records of further addresses with that code
-have files beside it. They count only while the main file exists, so deleting that file removes all records of the code.
+have files beside it. They stay if the main file is deleted.
 """
 
 from __future__ import annotations
@@ -38,6 +38,14 @@ class Records:
         except FileNotFoundError:
             return 0
 
+    def main_file(self, code_hash: bytes) -> str:
+        """Return the name of a code's main file. If that was deleted, return the name of another record, with an exact match first."""
+        name = main_name(code_hash)
+        if self.size(name):
+            return name
+        entry = min(self.index.of_code(code_hash), key=lambda each: each.match != "exact", default=None)
+        return name if entry is None else entry.file_name
+
     def read(self, file_name: str) -> Record | None:
         """Return a record. A damaged file counts as missing, so the next verification replaces it."""
         try:
@@ -52,15 +60,13 @@ class Records:
         """
         record = msgspec.json.decode(encoded, type=Record)
         assert record.origin is not None, "a job names the origin"
-        for name in self.index.orphans():
-            (self._folder / name).unlink(missing_ok=True)
         main = self.read(main_name(code_hash))
         new = Entry(_further_name(code_hash, record.origin), code_hash, record.name, record.match, record.origin)
         shown = choose(self.index.of_code(code_hash), target)
-        if main is not None and shown is not None and (present := self.read(shown.entry.file_name)) is not None:
+        if shown is not None and (present := self.read(shown.entry.file_name)) is not None:
             is_same = _has_same_sources(record, present)
             # The submitter of a record without an origin came before all others, and so wins a tie.
-            wins_tie = not is_same and main.origin is None and _has_same_sources(record, main)
+            wins_tie = not is_same and main is not None and main.origin is None and _has_same_sources(record, main)
             if not _displaces(Choice(new, Tie.OWN, record.origin.fit), shown, is_same=is_same, wins_tie=wins_tie):
                 return (present, self._folder / shown.entry.file_name) if is_same or record.match == "exact" else None
         return record, self._place(new, encoded, main)
@@ -70,7 +76,9 @@ class Records:
         path = self._folder / main_name(new.code_hash)
         further = self._folder / new.file_name
         displaced = None if main is None or main.origin is None else self._folder / _further_name(new.code_hash, main.origin)
-        if main is not None and displaced != further and (main.match, new.match) != ("partial", "exact"):
+        # A newcomer must not get ahead of the records that have outlasted their main file.
+        has_lost_main = not path.exists() and self.index.count(new.code_hash) > 0
+        if has_lost_main or (main is not None and displaced != further and (main.match, new.match) != ("partial", "exact")):
             self._write({further: encoded})
             return further
         kept = {} if displaced is None or displaced == further else {displaced: read_file(path)}

@@ -138,17 +138,27 @@ def test_released_record_stays_and_its_sources_win_a_tie(store, released):
     assert released.read_bytes() == before
 
 
-def test_deleting_the_main_file_removes_all_records_of_the_code_for_good(store, folder):
+def test_deleting_a_file_removes_only_its_record(store, folder):
     _, main = add(store)
     _, further = add(store, "Silver", SILVER)
     further.unlink()
     assert shown(store, SILVER) is None
     add(store, "Silver", SILVER)
     main.unlink()
-    assert shown(store, SILVER) is None
-    assert store.index.search("l", 9) == []
-    add(store)
-    assert list(folder.iterdir()) == [main]
+    add(store, "Other", code=b"b")
+    assert (shown(store, GOLD), shown(store, SILVER)) == (None, ("Silver", ""))
+    assert [entry.name for entry in store.index.search("l", 9)] == ["Silver"]
+    assert store.main_file(CODE) == further.name
+
+
+def test_records_without_a_main_file_keep_their_rank(store):
+    _, main = add(store, match="exact")
+    _, further = add(store, "Silver", SILVER, "exact")
+    main.unlink()
+    assert add(store, "Forged", SILVER) is None
+    assert add(store)
+    assert (shown(store, GOLD), shown(store, SILVER)) == (("Gold", ""), ("Silver", ""))
+    assert store.main_file(CODE) == further.name
 
 
 @pytest.mark.parametrize("limit", ["RECORDS_MAX", "RECORDS_BYTES_MAX"])
