@@ -18,7 +18,7 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.abis.values import shortened
-from shardnet.client.scripts.secrets import without_secrets
+from shardnet.client.scripts.secrets import values_of_call, without_secrets
 
 OUTPUT_LINES_MAX = 40
 LINE_CHARACTERS_MAX = 300
@@ -147,7 +147,7 @@ def _find_forge(folder: Path, search_path: str) -> str:
 
 
 def _failure(script: ForgeScript, output: str) -> ScriptFailed:
-    output = without_secrets(output, [*os.environ.values(), *script.variables.values()], script.folder)
+    output = without_secrets(output, [*os.environ.values(), *script.variables.values(), *values_of_call(script.call)], script.folder)
     remedy = next((advice for text, advice in _REMEDIES.items() if text in output), "correct what forge reports")
     summary = f"{script.target} failed in forge under chain id {script.chain_id}, so nothing was sent: {remedy}"
     lines = [shortened(line, LINE_CHARACTERS_MAX) for line in output.strip().splitlines()[-OUTPUT_LINES_MAX:]]
