@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import re
+import shlex
 from collections.abc import Collection, Mapping
 
 from node.rpc.transport.exchange import HttpError
@@ -18,6 +19,8 @@ _LOCAL = re.compile(rb"https?://(([a-z0-9_-]+\.)*localhost|127\.0\.0\.1|\[::1\])
 _EXTENSION = re.compile(rb"(chrome|moz|safari-web)-extension://[a-zA-Z0-9-]+")
 _PORT = re.compile(rb":[0-9]*\Z")
 _HTTP_PORT = 80
+_ADVICE = "invalid origin: to let this web page connect, start the server with"
+_SEE_LOG = "which its log lists (by default, localhost)"
 _AS_SETTING = " (on a node, the setting allow_origin)"
 
 
@@ -26,6 +29,7 @@ class OriginGuard:
 
     def __init__(self, allowed: Collection[str] = DEFAULT_ORIGINS, explorer_port: int | None = None) -> None:
         """`allowed` is a result of `parse_origins`. The explorer has the same host name as the request."""
+        self._allowed = tuple(allowed)
         self._allows_any = ANY_ORIGIN in allowed
         self._allows_local = LOCALHOST in allowed
         self._named = frozenset(origin.encode() for origin in allowed if origin not in (ANY_ORIGIN, LOCALHOST))
@@ -49,12 +53,16 @@ class OriginGuard:
         """Return the error for a page of `origin`. Log it too, because a browser hides the error from the page and its developer."""
         text = origin.decode("latin-1")
         if is_origin(text):
-            reason = f"invalid origin: to let this web page connect, start the server with --allow-origin {text}{_AS_SETTING}"
+            # The option replaces the list. Only the log shows that list, because a rejected page must not learn it.
+            reason = f"{_ADVICE} --allow-origin {text}, and repeat the option for each origin that it allows now, {_SEE_LOG}"
+            options = " ".join(f"--allow-origin {shlex.quote(each)}" for each in dict.fromkeys((text, *self._allowed)))
+            logged = f"{_ADVICE} {options}{_AS_SETTING}"
         else:
             reason = "invalid origin: a local file or a sandboxed frame has none that --allow-origin can list, so serve it from localhost"
+            logged = reason
         if origin not in self._logged and len(self._logged) < LOGGED_ORIGINS_MAX:
             self._logged.add(origin)
-            _LOG.warning(LogEvent("origin_rejected", "{reason}", reason=reason))
+            _LOG.warning(LogEvent("origin_rejected", "{reason}", reason=logged))
         return HttpError(403, reason)
 
     def is_website(self, headers: Mapping[bytes, bytes]) -> bool:

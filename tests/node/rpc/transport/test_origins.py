@@ -101,6 +101,15 @@ async def test_log_says_how_to_allow_each_of_the_first_rejected_origins(caplog):
     assert [message.partition("--allow-origin ")[2].split()[0] for message in caplog.messages] == origins[:-1]
 
 
+@pytest.mark.parametrize("allowed", [NO_ORIGINS, DEFAULT_ORIGINS, (OTHER_APP, "localhost")])
+async def test_advice_keeps_the_present_origins_and_only_the_log_lists_them(caplog, allowed):
+    headers = {b"origin": APP.encode()}
+    body = (await make_client(allowed).post(CALL, headers=headers)).body
+    assert [part.split()[0] for part in caplog.messages[0].split("--allow-origin ")[1:]] == [APP, *allowed]
+    assert b"each origin that it allows now" in body
+    assert body == (await Client().post(CALL, headers=headers)).body
+
+
 async def test_malformed_origin_is_not_quoted():
     assert b"reboot" not in (await Client().post(CALL, headers={b"origin": b"https://a.example;reboot"})).body
 
