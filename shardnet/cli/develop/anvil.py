@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from primitives.support.texts import printable
 from shardnet.cli.develop.anvil_flags import deferred_warnings, dump_path
 from shardnet.cli.develop.dev import Description, accounts_text, network_options, parse_settings, serve
 from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
@@ -19,6 +20,13 @@ def _resumes(state: Path) -> bool:
     from shardnet.dev.files.anvil_state import has_chains  # This is too slow to import for --help.
 
     return has_chains(state)
+
+
+def _warn_of_lost_history(state: Path) -> None:
+    from shardnet.dev.files.anvil_state import describe_lost_history
+
+    if warning := describe_lost_history(state):
+        click.echo(f"warning: {printable(warning)}", err=True)
 
 
 @click.command(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
@@ -37,7 +45,8 @@ def anvil(state: Path | None, **values: Any) -> None:
     defaults = {"shards": 1, "chain_id_base": ANVIL_CHAIN_ID, "gas_limit": ANVIL_GAS_LIMIT}
     if values["fork_urls"]:  # A fork keeps its chain's id, and needs room for that chain's transactions.
         defaults = {"shards": 1 + max(fork.shard for fork in parse_forks(values["fork_urls"], None, None))}
-    if state is not None and _resumes(state):  # The file has these settings.
+    is_resumed = state is not None and _resumes(state)
+    if is_resumed:  # The file has these settings.
         defaults = {}
     warnings = deferred_warnings(click.get_current_context())
 
@@ -56,6 +65,8 @@ def anvil(state: Path | None, **values: Any) -> None:
     with redirect_stderr(warnings):
         warn_of_failover(values["fork_urls"])
         settings = parse_settings(is_anvil=True, **values | {name: values[name] or value for name, value in defaults.items()})
+        if state is not None and not is_resumed:
+            _warn_of_lost_history(state)
 
     def on_ready(description: Description) -> None:
         port = description["url"].rpartition(":")[2]

@@ -16,7 +16,7 @@ import msgspec
 from node.rpc.methods.dev.state_dump import STATE_NESTING_MAX
 from primitives.genesis import parse_genesis
 from primitives.support.json_depth import exceeds_depth
-from shardnet.dev.files.dump_file import CHAINS_FIELD, back_up_foreign, encode_dump
+from shardnet.dev.files.dump_file import CHAINS_FIELD, back_up_foreign, encode_dump, is_foreign
 from shardnet.dev.files.state_file import SavedState, StateFile, encode_state
 from shardnet.dev.rules import DevGenesis, with_dev_rules
 
@@ -58,10 +58,26 @@ def has_chains(path: Path) -> bool:
         return False
 
 
+def describe_lost_history(path: Path) -> str | None:
+    """Return the warning for a dump from which --state loads only the accounts, although it holds more. Return None for other files."""
+    try:
+        text = path.read_bytes() if path.is_file() else b""
+        if not is_foreign(text) or exceeds_depth(text, STATE_NESTING_MAX) or _saved_chains(text):
+            return None
+        msgspec.json.decode(text, type=_Dump)
+    except (OSError, msgspec.DecodeError, ValueError):
+        return None  # Loading reports the damage.
+    return (
+        f"{path} was edited, or another program wrote it, so --state loads only its accounts, without blocks, receipts or logs: "
+        f"if you need those, keep the copy in {path}.bak"
+    )
+
+
 class AnvilStateFile(StateFile):
     """Loads and saves the state file of `shardnet-anvil`. `load` returns None for a dump without chains."""
 
     _remedy = "replace --state with --load-state to start a new chain with its accounts"
+    _chain_id_option = "--chain-id"
 
     def __init__(self, path: Path) -> None:
         super().__init__(path)

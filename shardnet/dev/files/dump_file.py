@@ -30,10 +30,10 @@ CHAINS_FIELD = b'"shardnet"'
 """The JSON key under which `shardnet-anvil --state` adds its chains to a dump."""
 
 
-async def load_dump(network: DevNetwork, path: Path) -> int:
+async def load_dump(network: DevNetwork, path: Path, option: str = "--load-state") -> int:
     """Load the accounts of a state dump into shard 0. Return the dump's block number, or 0 if it names none or has no contracts.
 
-    Raise StartupRefused if the file is malformed or has a forbidden value.
+    Raise StartupRefused if the file is malformed or has a forbidden value. `option` is the flag that gave the file.
     """
     try:
         # An empty file is left by a network that was killed before its first save.
@@ -41,8 +41,11 @@ async def load_dump(network: DevNetwork, path: Path) -> int:
         operations = parse_dump(text, network.genesis.parameters.rules, is_limited=False)
         await network.backend.controls.load(0, operations)
     except OSError as error:
-        raise StartupRefused(f"{path} cannot be read ({error.strerror}): name another file with --load-state") from error
+        raise StartupRefused(f"{path} cannot be read ({error.strerror}): name another file with {option}") from error
     except RpcError as error:
+        if option == "--state":
+            remedy = "restore it from a copy, or move it aside to start from genesis"
+            raise StartupRefused(f"{path} is damaged, or is not a state file: {remedy}") from error
         raise StartupRefused(f"{path} is not a state dump: name a file that --dump-state has written") from error
     except OriginFailed as error:
         raise StartupRefused(str(error)) from error
@@ -68,14 +71,18 @@ def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[byte
         raise StorageFailed("shard 0 cannot be dumped, because some hashed storage keys have no known preimage: use --state") from error
 
 
+def is_foreign(text: bytes) -> bool:
+    """Return whether a file's contents hold more than the accounts that `--dump-state` writes."""
+    return bool(text) and (not text.startswith(_OWN_START) or CHAINS_FIELD in text)
+
+
 def back_up_foreign(path: Path, option: str = "--dump-state") -> None:
     """Copy the file that `option` will overwrite to `<path>.bak`, if it holds more than the accounts that `--dump-state` writes.
 
     That is so if another tool, such as anvil, wrote it, or if it has the chains of `shardnet-anvil --state`.
     """
     try:
-        text = path.read_bytes()
-        if text and (not text.startswith(_OWN_START) or CHAINS_FIELD in text):
+        if is_foreign(path.read_bytes()):
             shutil.copy(path, f"{path}.bak")
     except OSError as error:
         raise StartupRefused(f"{path} cannot be backed up ({error.strerror}): name another file with {option}") from error

@@ -84,6 +84,7 @@ class StateFile:
     """Loads and saves one state file. It keeps the file locked, so that two networks cannot overwrite each other's chains."""
 
     _remedy = "name another file with --state, or move this one aside to start from genesis"
+    _chain_id_option = "--chain-id-base"
 
     def __init__(self, path: Path, option: str = "--state") -> None:
         self._option = option
@@ -134,7 +135,7 @@ class StateFile:
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),
             ("--accounts", settings.accounts, saved.accounts),
-            ("--chain-id-base", settings.chain_id_base, parameters.chain_id_base),
+            (self._chain_id_option, settings.chain_id_base, parameters.chain_id_base),
             ("--code-size-limit", None if code_limit is None else settings.named_code_bytes_max, code_limit),
             *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items() if name != "hardfork"),
         ):

@@ -9,11 +9,12 @@ import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import StartupRefused
-from shardnet.dev.files.anvil_state import AnvilStateFile, has_chains
-from shardnet.dev.files.dump_file import back_up_foreign, encode_dump
+from shardnet.dev.files.anvil_state import AnvilStateFile, describe_lost_history, has_chains
+from shardnet.dev.files.dump_file import back_up_foreign, encode_dump, load_dump
 from shardnet.dev.files.state_file import SavedState
 from shardnet.dev.genesis import make_genesis
 from shardnet.dev.network import DevNetwork
+from shardnet.dev.server import _load_option
 from shardnet.dev.settings import Settings
 from tests.shardnet.dev.support import ANVIL, SENDER, running_anvil
 from tests.shardnet.dev.test_anvil_flags import CONTRACT, call
@@ -44,6 +45,7 @@ async def test_dump_of_an_older_release_has_no_chains_and_needs_no_backup(state,
     path = tmp_path / "state.json"
     dump = encode_dump(GENESIS, state.databases[0])
     path.write_bytes(dump)
+    assert describe_lost_history(path) is None
     assert (has_chains(path), load_and_save(path, state)) == (False, None)
     assert (has_chains(path), load_and_save(path, state)) == (True, state)
     assert json.loads(dump).items() < json.loads(path.read_bytes()).items()
@@ -55,10 +57,12 @@ async def test_reformatted_file_resumes_but_edited_accounts_replace_the_chains_a
     load_and_save(path, state)
     contents = json.loads(path.read_bytes())
     path.write_text(json.dumps(contents, indent=2))
+    assert describe_lost_history(path) is None
     assert load_and_save(path, state) == state
     contents["accounts"][SENDER.lower()]["balance"] = "0x1"
     edited = json.dumps(contents, separators=(",", ":"))
     path.write_text(edited)
+    assert f"without blocks, receipts or logs: if you need those, keep the copy in {path}.bak" in str(describe_lost_history(path))
     assert load_and_save(path, state) is None
     assert (tmp_path / "state.json.bak").read_text() == edited
 
@@ -66,10 +70,20 @@ async def test_reformatted_file_resumes_but_edited_accounts_replace_the_chains_a
 async def test_other_chain_id_is_refused_and_dump_state_backs_the_chains_up(state, tmp_path):
     path = tmp_path / "state.json"
     load_and_save(path, state)
-    with pytest.raises(StartupRefused, match=r"not 5: .* replace --state with --load-state"):
+    with pytest.raises(StartupRefused, match=r"not 5: leave --chain-id out, or replace --state with --load-state"):
         load_and_save(path, state, Settings(chain_id_base=5))
     back_up_foreign(path)
     assert has_chains(tmp_path / "state.json.bak")
+
+
+async def test_truncated_file_is_reported_without_other_flags(state, tmp_path):
+    path = tmp_path / "state.json"
+    load_and_save(path, state)
+    path.write_bytes(path.read_bytes()[:-9])
+    assert describe_lost_history(path) is None
+    option = _load_option(Settings(is_anvil=True, state_file=path, load_state=path))
+    with pytest.raises(StartupRefused, match="is damaged, or is not a state file: restore it from a copy"):
+        await load_dump(DevNetwork(GENESIS, SETTINGS), path, option)
 
 
 @pytest.mark.release
