@@ -358,7 +358,8 @@ class SenderType(click.ParamType[str]):
             shown = text if text.isdecimal() and len(text) < 10 else "this"
             if is_file:
                 shown = "the file's content"
-            self.fail(f"{shown} is neither a private key (0x and 64 hex digits) nor the number of a test account, 0 to 9", param, ctx)
+            problem = f"{shown} is neither a private key (0x and 64 hex digits) nor the number of a test account, 0 to 9"
+            self.fail(problem if is_file or text.isdecimal() else f"{problem}: to read the key from a file, write @FILE", param, ctx)
         return "0x" + key.hex()
 
     def _read(self, path: str, param: click.Parameter | None, ctx: click.Context | None) -> str:

@@ -40,7 +40,7 @@ def _caller(context: click.Context, parameter: click.Parameter, text: str | None
     """Return the address for --from. It also takes a private key or `@FILE`, as in `send`."""
     if text is None:
         return None
-    is_key = len(text) > 50 or text.startswith("@")
+    is_key = len(text) > 50 or text.startswith("@") or "." in text or "/" in text  # A file's name gets the hint about @FILE.
     return address_of(SENDER.convert(text, parameter, context)) if is_key else ADDRESS.convert(text, parameter, context)
 
 

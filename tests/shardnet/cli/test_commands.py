@@ -302,11 +302,17 @@ def test_down_succeeds_on_a_stopped_network(tmp_path: Path, capsys: Captured) ->
     assert json.loads(capsys.readouterr().out) == {"was_running": False, "forced": []}
 
 
+def test_call_suggests_the_syntax_for_a_key_file(capsys: Captured) -> None:
+    assert run("call", "--from", "k.key", "--to", "1", "name()") == 2
+    assert "write @FILE" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(
     ("arguments", "why"),
     [
         (("--from", "12", "--to", "1"), "'--from': 12 is neither a private key"),
         (("--from", "ff" * 32, "--to", "1"), "'--from': this is neither a private key"),
+        (("--from", "k.key", "--to", "1"), "to read the key from a file, write @FILE"),
         (("--from", "0", "--to", "0x12"), "not an address"),
         (("--from", "0", "--to", "1", "--value", "1e-19"), "cannot be sent"),
         (("--from", "0", "--to", "1", "--value=-1"), "cannot be sent"),
