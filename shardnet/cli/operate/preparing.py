@@ -25,6 +25,7 @@ from shardnet.cli.warnings import (
     warn_of_ignored_variables,
     warn_of_low_gas_limit,
     warn_of_low_message_limit,
+    warn_of_missing_controls,
     warn_of_open_access,
 )
 from shardnet.cluster.accounts.choosing import require_same_alloc, resume_accounts
@@ -96,7 +97,7 @@ def prepare(launch: Launch) -> Prepared:
     hide_from_git(layout.folder)
     if launch.is_fresh or (stored is not None and not is_same_place(options, stored)):
         save_closings(layout, options, launch.saved)
-    _write(layout, options, stored, accounts, allocated)
+    _write(launch, options, stored, accounts, allocated)
     if deleted:
         _warn(close_again(layout, deleted, launch.saved))
     # The trusted root of the deleted chains would halt the new ones.
@@ -106,6 +107,7 @@ def prepare(launch: Launch) -> Prepared:
         supply_faucet_keys(layout, options, accounts)
     _warn(update_configs(layout, options, misbehaving, launch.unsaved))
     warn_of_access(layout, options, accounts)
+    warn_of_missing_controls(options, is_development_chain(layout))
     warn_of_low_gas_limit(options)
     warn_of_low_message_limit(options.messages_per_block if stored is None else None)
     warn_of_ignored_variables()
@@ -192,7 +194,7 @@ def _warn(warnings: list[str]) -> None:
         click.echo(f"warning: {printable(warning)}", err=True)
 
 
-def _write(layout: Layout, options: Options, stored: Options | None, accounts: Accounts | None, alloc: tuple[GenesisAccount, ...]) -> None:
+def _write(launch: Launch, options: Options, stored: Options | None, accounts: Accounts | None, alloc: tuple[GenesisAccount, ...]) -> None:
     """Write a new network's files if there are no `stored` options. Otherwise write any changed ports or host to the node configs."""
     if stored is not None and is_same_place(options, stored):
         return
@@ -200,9 +202,10 @@ def _write(layout: Layout, options: Options, stored: Options | None, accounts: A
         from shardnet.cluster.generation.files import move_network, write_network
 
     if stored is None:
-        write_network(layout.folder, options, accounts=accounts, alloc=alloc)
+        allows_controls = launch.unsaved.get("dev_controls") is True
+        write_network(launch.layout.folder, options, accounts=accounts, alloc=alloc, allows_controls=allows_controls)
     else:
-        move_network(layout, options)
+        move_network(launch.layout, options)
 
 
 def _clear(layout: Layout, yes: bool) -> None:

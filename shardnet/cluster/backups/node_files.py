@@ -42,8 +42,10 @@ class NodeFiles:
     @property
     def is_solo(self) -> bool:
         """Whether the network was created with this node alone. Such a node may have peers, but does not sync from observers."""
-        if self.validator_keys is None or self.genesis is None or not self.genesis.parameters.developer_controls:
+        if self.validator_keys is None or self.genesis is None:
             return False
+        if not self.genesis.parameters.developer_controls:  # Such a node syncs from any peer that it has.
+            return not self.peer_count and self.validators is not None and runs_all_validators(self.validators, self.genesis)
         return not self.peer_count if self.validators is None else runs_all_validators(self.validators, self.genesis)
 
 

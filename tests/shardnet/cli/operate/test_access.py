@@ -4,8 +4,10 @@ import pytest
 
 from node.config import load_config
 from primitives.errors import InvalidConfig
+from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.settings.file import SAVED_FILE
+from tests.node.controls.test_offer import PHRASE
 from tests.shardnet.cli.operate.test_keep import start as start
 
 
@@ -34,3 +36,15 @@ def test_text_that_no_browser_sends_is_rejected(start, tmp_path, origin):
     assert not (tmp_path / "net").exists()
     with pytest.raises(InvalidConfig, match="is not an origin"):
         load_config(None, {"SHARDNET_ALLOW_ORIGIN": origin}, dict.fromkeys(("genesis", "data_dir", "node_key"), "unused"))
+
+
+@pytest.mark.parametrize(
+    ("nodes", "flags", "has_controls"),
+    [(1, "", False), (1, "--dev-controls", True), (1, "--dev-controls --no-save", True), (2, "--dev-controls", False)],
+)
+def test_private_network_gets_controls_only_at_creation(start, tmp_path, capsys, nodes, flags, has_controls):
+    assert start("--nodes", nodes, "--mnemonic", PHRASE, *flags.split()) == 0
+    assert is_development_chain(Layout(tmp_path / "net")) == has_controls
+    capsys.readouterr()
+    assert start("--dev-controls") == 0
+    assert ("--nodes 1 --dev-controls" in capsys.readouterr().err) != has_controls
