@@ -20,7 +20,7 @@ def make_world(seed: int, faults: str, nodes: int = 4, epoch_length: int = 8, ne
 
 @pytest.mark.release
 def test_staking_and_validator_set_changes_and_governance_all_work_under_faults() -> None:
-    world, answers, seen = make_world(2, "standard", nodes=7, newcomers=1), Counter[Outcome](), set[int]()
+    world, answers, seen = make_world(3, "standard", nodes=7, newcomers=1), Counter[Outcome](), set[int]()
     check = world.checks.value.on_beacon_state
 
     def look(node, state) -> None:
