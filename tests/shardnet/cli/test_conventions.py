@@ -80,7 +80,7 @@ def test_every_suggestion_of_the_fresh_flag_warns_that_it_deletes_data() -> None
     calls = (node for source in sources if "--fresh" in source for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call))
     messages = [text for call in calls if "--fresh" in (text := ast.unparse(call)) and not text.startswith("start_command")]
     assert len(messages) > 7
-    assert [message for message in messages if "delete" not in message.lower()] == []
+    assert [message for message in messages if not re.search("delete|deletion", message.lower())] == []
 
 
 def test_value_and_amount_options_are_aliases() -> None:
