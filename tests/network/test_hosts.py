@@ -64,7 +64,10 @@ def machines(folder: Path) -> Iterator[list[Machine]]:
         for namespace, host in zip(fabric.nodes, json.loads(result.stdout)["hosts"], strict=True):
             copy = folder / f"disk of {host['host']}" / host["host"]
             shutil.copytree(host["folder"], copy)
-            started.append(Machine(namespace, copy, [word for word in shlex.split(host["command"])[1:] if word != "--detach"]))
+            _, command, *options = shlex.split(host["command"])
+            assert command == "start"
+            # `up` takes the same options, and stays in the foreground, where the test can watch it.
+            started.append(Machine(namespace, copy, ["up", *options]))
             stack.callback(stop_nodes, [started[-1].process])
             stack.callback(started[-1].expect_exit)
             reaper.on_crash("terminate", started[-1].process.pid)
