@@ -10,7 +10,7 @@ from eth_abi import encode
 
 from primitives.dev_accounts import COIN
 from primitives.economy import STAKING
-from shard.contracts import STAKING_CONTRACT
+from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
 from shardnet.testing import connect
 from shardnet.testing.process import DevProcess
 from tests.e2e.accounts import known_account, new_account
@@ -368,6 +368,10 @@ def test_header_follows_held_messages_and_warns_of_missing_code_and_rejections(p
         page.open(f"{home}#/shard/0/tx/{sent['transactionHash']}")
         page.wait(f"{HEADER}.includes('Messages in flight')")
         network.release_messages()
+    page.wait_text("Success, but a message failed", "its receiver has no code")
+    without_coins = OUTBOX_CONTRACT.encode_call("send", 1, relay, 0, 100_000, relay, b"data")
+    sent = dev.send(0, OUTBOX, without_coins, COIN)
+    page.open(f"{home}#/shard/0/tx/{sent['transactionHash']}")
     page.wait(f"{HEADER}.slice(0, -1).join() === 'Success, but a message ran no code'")
     page.resize(360, 740, is_phone=True)
     assert page.evaluate(CUT_PARTS) == []
