@@ -9,9 +9,11 @@ from primitives.api.message_status import Delivery, MessageStatus
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
+from shardnet.client.api.messages import get_message
 from shardnet.client.calls import explain_delivery
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import BatchClient, ShardClient
+from shardnet.client.sender import NotCompleted
 from shardnet.client.traces.calls import describe_failure, from_hex
 
 CREDIT = 0
@@ -30,6 +32,14 @@ class DeliveredMessage(NamedTuple):
 def as_delivered(message: MessageStatus | None) -> DeliveredMessage | None:
     """Return a message with its delivery, or None if either is unknown."""
     return None if message is None or message.delivery is None else DeliveredMessage(message, message.delivery)
+
+
+def read_delivered(destination: ShardClient, id: str) -> DeliveredMessage:
+    """Return the status of a message that has been delivered. Raise NotCompleted if the node does not report its delivery."""
+    delivered = as_delivered(get_message(destination, id))
+    if delivered is None:
+        raise NotCompleted(f"the node reports no delivery of message {id}: use a node that has the blocks of both shards")
+    return delivered
 
 
 def failure_of(client: BatchClient, delivered: DeliveredMessage, abis: Callable[[], Abis]) -> str:

@@ -7,7 +7,7 @@
         assert call.success, call.reason
 
 The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
-`values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
+`values` converts between Python and ABI values. `explore` runs steps and checks for the search in `dev`.
 `following` waits for messages, and `call_trees` traces them. `adapters` and `jobs` serve LayerZero, Hyperlane and ERC-7786.
 `scripts` runs forge scripts.
 
@@ -26,15 +26,16 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from shardnet.client.abis.lookup import read_artifact
     from shardnet.client.adapters.pending import Job
+    from shardnet.client.held import HeldMessage
     from shardnet.client.scripts.forge import ScriptFailed
     from shardnet.testing.adapters import Adapter
     from shardnet.testing.builds import StaleBuildWarning
     from shardnet.testing.call_trees import CallTree
     from shardnet.testing.contracts import Contract, Deployed
+    from shardnet.testing.explore.records import Exploration, OrderFailed, Step
     from shardnet.testing.following import Progress
-    from shardnet.testing.messages import HeldMessage, Message
+    from shardnet.testing.messages import Message
     from shardnet.testing.network import Network, connect, start_network
-    from shardnet.testing.orders import Exploration, OrderFailed, Step
     from shardnet.testing.scripts import ScriptRun
     from shardnet.testing.shards import Reverted, Shard, Transaction
 
@@ -61,7 +62,7 @@ __all__ = [
     "read_artifact",
     "start_network",
 ]
-_MODULES = ("builds", "network", "adapters", "contracts", "messages", "orders", "scripts", "shards")
+_MODULES = ("builds", "network", "adapters", "contracts", "messages", "explore.records", "scripts", "shards")
 
 
 def __getattr__(name: str) -> object:

@@ -33,7 +33,7 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport() -> Generator[None, Any, None]:
     """Attach the cautions of `explore` to the test's report, which also carries them out of a worker of pytest-xdist."""
-    from shardnet.testing.orders.cautions import unreported
+    from shardnet.testing.explore.cautions import unreported
 
     outcome = yield
     if unreported and outcome.excinfo is None:

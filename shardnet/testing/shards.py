@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
@@ -17,7 +16,7 @@ from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
-from shardnet.client.rpc import REVERTED_CODE, CallRefused, Calls, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.testing.parameters import address_in, check_account, check_integers, check_wei
 from shardnet.testing.values import ContractError, Event, python_values
@@ -74,28 +73,6 @@ class Session:
         return contract
 
 
-class ShardRequest(NamedTuple):
-    """A JSON-RPC request that a test has sent."""
-
-    shard: int
-    method: str
-    params: tuple[Any, ...]
-
-
-class _RecordingClient(ShardClient):
-    """Appends its requests to `requests`, while that is a list."""
-
-    def __init__(self, client: Client, shard: int) -> None:
-        super().__init__(client, shard)
-        self._shard = shard
-        self.requests: list[ShardRequest] | None = None
-
-    def batch(self, calls: Calls) -> list[Any]:
-        if self.requests is not None:
-            self.requests += [ShardRequest(self._shard, method, tuple(params)) for method, params in calls]
-        return super().batch(calls)
-
-
 class Shard:
     """A shard of a network. A `sender` argument is one of the node's accounts or a secret key. It defaults to account 0."""
 
@@ -104,7 +81,7 @@ class Shard:
         self.url = url
         """The shard's JSON-RPC URL, for web3.py or other clients."""
         self._session = session
-        self._rpc = _RecordingClient(session.client, number)
+        self._rpc = ShardClient(session.client, number)
 
     def __repr__(self) -> str:
         return f"<shard {self.number} at {public_url(self.url)}>"
@@ -240,16 +217,3 @@ def declared_name(shard: Shard, address: str) -> str | None:
 def new_connection(shard: Shard, timeout: float) -> Client:
     """Return a further connection to a shard's node, which the caller closes."""
     return shard._session.client.with_timeout(timeout)
-
-
-@contextmanager
-def recorded_requests(shards: Sequence[Shard]) -> Iterator[list[ShardRequest]]:
-    """Yield a list that collects the requests to `shards` during the `with` block."""
-    requests: list[ShardRequest] = []
-    for shard in shards:
-        shard._rpc.requests = requests
-    try:
-        yield requests
-    finally:
-        for shard in shards:
-            shard._rpc.requests = None

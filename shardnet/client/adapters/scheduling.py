@@ -1,4 +1,4 @@
-"""The rules by which every search of `explore` treats adapters. The kit's order-jobs.js and order-forcing.js mirror them."""
+"""The rules by which every search of `explore` treats adapters."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _OVERHEAD_GAS = 5_000_000
 
 
 class Waiting(Protocol):
-    """A message that waits for its delivery. The fields are those of `shardnet.testing.HeldMessage`."""
+    """A message that waits for its delivery. The fields are those of `shardnet.client.held.HeldMessage`."""
 
     @property
     def id(self) -> str: ...

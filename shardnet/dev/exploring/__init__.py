@@ -1,9 +1,8 @@
-"""The part of the kits' `explore` that runs in `dev` (docs/decisions/explore.md).
+"""The search behind the kits' `explore`. Start with `explore.py`, which explains it.
 
-`methods` serves JSON-RPC, and a `session` lasts for one call of `explore`. During every search, `readers` and `unrelayed` watch the chains
-for what the search cannot cover.
+`methods` serves JSON-RPC, and a `session` lasts for one call of `explore`. `conversation` and `kit` ask the test to run its steps and
+checks, which are called closures. `readers` and `unrelayed` watch the chains for what a search cannot cover.
 
-The search over states exists only here. `states` walks through all orders, on the chains of `model`. Steps and checks are functions of the
-test, called closures, so `conversation` asks the kit to run them. Their requests are then served from the model. On request, `merging`
-lets the model ignore the history of adapters.
+`searches` chooses the orders, `chains` runs one on the real chains, and `report` writes the result. `states` walks through all orders on
+the chains of `model`, and `merging` lets that model ignore the history of adapters.
 """

@@ -1,12 +1,10 @@
-"""Passes tasks from a search over states to the kit, and verdicts back. The kit fetches each task with the verdict of the one before."""
+"""Passes tasks from a search to the kit, and answers back. The kit fetches each task with the answer to the one before."""
 
 from __future__ import annotations
 
-from typing import Any
-
 import trio
 
-from shardnet.dev.exploring.states.records import Closure, Verdict
+from shardnet.client.explore_protocol import Answer, Reply, Result, Task
 
 REPLY_SECONDS_MAX = 0.5
 """Longest time for which a kit's request waits for a task. The kit then shows the progress, and asks again."""
@@ -16,36 +14,41 @@ class Conversation:
     """Tasks are numbered, so a request that a client repeats does no harm."""
 
     def __init__(self) -> None:
-        self._number = 0
-        self._reply: dict[str, Any] | None = None
+        self.number = 0
+        """The number of the latest task."""
+        self._reply = Reply()
         self._has_reply = trio.Event()
-        self._send_verdict, self._verdicts = trio.open_memory_channel[Verdict](1)
+        self._answer = Answer()
+        self._has_answer = trio.Event()
+        self._has_answer.set()
 
-    @property
-    def is_finished(self) -> bool:
-        return self._number < 0
+    async def ask(self, task: Task) -> Answer:
+        """Let the kit run a task, and return its answer."""
+        self.number += 1
+        self._has_answer = trio.Event()
+        self._offer(Reply(self.number, task))
+        await self._has_answer.wait()
+        return self._answer
 
-    async def ask_kit(self, closure: Closure) -> Verdict:
-        """Let the kit run a closure, and return its verdict."""
-        self._number += 1
-        self._offer({"task": {"number": self._number, **closure._asdict()}})
-        return await self._verdicts.receive()
+    async def wait_for_kit(self) -> None:
+        """Wait until the kit has finished its task, even if the search no longer needs the answer."""
+        await self._has_answer.wait()
 
-    def finish(self, reply: dict[str, Any]) -> None:
-        """Give this reply to all further requests."""
-        self._number = -1
-        self._offer(reply)
+    def finish(self, result: Result) -> None:
+        """Give this result to all further requests."""
+        self._offer(Reply(result=result))
 
-    async def next_reply(self, number: int | None, verdict: Verdict) -> dict[str, Any]:
-        """Take the verdict of the task `number`, if given. Return the next task or the last reply, or nothing if neither is ready."""
-        if self._reply is not None and number == self._number:
-            self._reply = None
+    async def next_reply(self, number: int | None, answer: Answer) -> Reply:
+        """Take the answer to the task `number`, if given. Return the next task or the result, or an empty reply if neither is ready."""
+        if self._reply.task is not None and number == self.number:
+            self._reply = Reply()
             self._has_reply = trio.Event()
-            self._send_verdict.send_nowait(verdict)
+            self._answer = answer
+            self._has_answer.set()
         with trio.move_on_after(REPLY_SECONDS_MAX):
             await self._has_reply.wait()
-        return self._reply or {}
+        return self._reply
 
-    def _offer(self, reply: dict[str, Any]) -> None:
+    def _offer(self, reply: Reply) -> None:
         self._reply = reply
         self._has_reply.set()

@@ -1,67 +1,115 @@
-"""One call of `explore`: watches the real chains, and runs the searches over states that the kit asks for."""
+"""One call of `explore` on the event loop: prepares the network, serves the search's thread, and restores the network however it ends."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+import secrets
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any
+from typing import cast
 
 import trio
+from msgspec import structs
 
 from node.backend.values import HeadMoved
 from node.executors.requests.reads import Code
 from node.rpc.context import Context, Method
-from primitives.errors import ShardnetError
+from primitives.errors import ShardnetError, UserError
 from primitives.headers import ShardHeader
 from primitives.support.log_events import LogEvent
 from shard.engine.encoding import bloom_bits
 from shardnet.client.abis import Abis
+from shardnet.client.explore_protocol import ClosureTask, Result, Scenario, Task
+from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.dev.controls import DevControls
 from shardnet.dev.exploring.blind_spots import BlindSpots
 from shardnet.dev.exploring.conversation import Conversation
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.explore import Exploration
+from shardnet.dev.exploring.host import Judge
+from shardnet.dev.exploring.kit import Performed, ShardRequest
+from shardnet.dev.exploring.local import LocalClient
+from shardnet.dev.exploring.model.network import origins_of
 from shardnet.dev.exploring.readers import BlockReaders
-from shardnet.dev.exploring.states.closures import NotRepeatable
-from shardnet.dev.exploring.states.records import Plan
+from shardnet.dev.exploring.spelling import SPELLINGS
+from shardnet.dev.exploring.states.records import Closure, Plan, Verdict
 from shardnet.dev.exploring.states.search import StateSearch
 from shardnet.dev.exploring.states.summary import Report, report
 from shardnet.dev.exploring.unrelayed import TOPICS, UnrelayedMessages
 from shardnet.dev.holding import LISTED_PER_CHANNEL_MAX
 from shardnet.dev.network import DevNetwork
 
+REQUESTS_RECORDED_MAX = 10_000
+"""Maximum number of requests of one step or check in which the search looks for mistakes."""
 _MASKS = [bloom_bits(topic) for topic in TOPICS]
+_LIMIT_METRICS = {"states": "search_states_max", "time": "search_seconds_max", "memory": "search_megabytes_max"}
 _LOG = logging.getLogger("shardnet.dev")
 
 
 class Session:
-    """Call `close` at the end."""
+    """The `Host` of an `Exploration`. Start `run` as a task."""
 
-    def __init__(self, id: int, snapshot: int, network: DevNetwork, abis: Callable[[], Abis]) -> None:
-        """`snapshot` is the one that the kit has taken before its search. `abis` returns the project's ABIs, and is called in a thread."""
-        self.id = id
-        self.snapshot = snapshot
-        self.closed = trio.Event()
+    def __init__(
+        self, scenario: Scenario, network: DevNetwork, abis: Callable[[], Abis], context: Context, plain: Mapping[str, Method]
+    ) -> None:
+        """`abis` returns the project's ABIs. `context` is that of any shard, and `plain` has its methods without waits for the chains."""
+        self.id = secrets.token_hex(8)
         self.conversation = Conversation()
+        self.ended = trio.Event()
+        """Set once the network is restored."""
+        self.result = Result()
         self.search: StateSearch | None = None
         """The search over states, while it runs."""
-        self.plan: Plan | None = None
-        """The plan of the latest search over states."""
-        self._has_reported = False
+        self._progress = ""
+        self._requests: list[ShardRequest] | None = None
+        """The requests of the closure that is running on the real chains."""
+        self._spelling = SPELLINGS[scenario.language]
         self._network = network
+        self._controls = cast(DevControls, network.backend.controls)
         self._abis = abis
+        self._context = context
+        self._plain = plain
         self._scope = trio.CancelScope()
+        self._client = LocalClient(context)
         self._readers = BlockReaders({shard: chain.tree.head.info.height for shard, chain in network.core.shards.items()})
         self._unrelayed = UnrelayedMessages()
-        for shard, executor in network.executors.items():
-            executor.watch_block_reads(partial(self._readers.note_read, shard))
+        self.shards: Sequence[ShardClient] = [ShardClient(self._client, shard) for shard in network.executors]
+        self.allows_skips = any(origin.can_skip_calls for origin in origins_of(network))
+        self._exploration = Exploration(scenario, self)
 
-    def close(self) -> None:
-        """Stop watching and searching."""
-        self.closed.set()
-        self.search = None
+    @property
+    def progress(self) -> str:
+        if self.search is None:
+            return self._progress
+        walk = self.search.walk
+        return f"explore: states searched: {len(walk.states):,}, outcomes failed: {walk.failed_outcomes:,}"
+
+    async def run(self) -> None:
+        """Explore, and give the kit its result."""
+        try:
+            with self._scope:
+                self.result = await self._explore()
+            if self._scope.cancelled_caught:
+                self.result = Result(note=self._exploration.interruption())
+        except UserError as error:
+            self.result = Result(problem=self._spelling.error(str(error)))
+        except Exception:
+            _LOG.exception(LogEvent("rpc_fault", method="dev_continueExploring"))
+            self.result = Result(problem=self._spelling.error("explore() met an internal error: see the output of shardnet dev"))
+        finally:
+            self.conversation.finish(self.result)
+            self.ended.set()
+
+    async def stop(self) -> None:
+        """End the search if it is running, and wait until the network is restored."""
         self._scope.cancel()
-        for executor in self._network.executors.values():
-            executor.watch_block_reads(None)
+        await self.ended.wait()
+
+    def note_request(self, shard: int, method: str, arguments: list[object]) -> None:
+        """Look at a request that a step or check may have sent to the real chains."""
+        if self._requests is not None and len(self._requests) < REQUESTS_RECORDED_MAX:
+            self._requests.append(ShardRequest(shard, method, arguments))
 
     def note_head(self, event: HeadMoved) -> None:
         """Look at a new real block of a shard."""
@@ -71,65 +119,99 @@ class Session:
             for logs in self._network.executors[event.chain].logs_by_transaction(event.hash):
                 self._unrelayed.note_transaction(event.chain, logs)
 
-    async def cautions(self) -> list[str]:
-        """Return a sentence for each blind spot of the search that the scenario has touched, unless a report had them."""
-        return [] if self._has_reported else await self._cautions()
+    async def _explore(self) -> Result:
+        call = self._client.call
+        if not await call("dev_getAutomine") or await call("dev_getIntervalMining"):
+            raise UserError("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time")
+        snapshot = await call("evm_snapshot")
+        try:
+            for shard, executor in self._network.executors.items():
+                executor.watch_block_reads(partial(self._readers.note_read, shard))
+            await call("dev_holdMessages", True)
+            await call("anvil_setLoggingEnabled", False)  # Thousands of transactions would bury the report.
+            return await trio.to_thread.run_sync(self._run_exploration)
+        finally:
+            for executor in self._network.executors.values():
+                executor.watch_block_reads(None)
+            with trio.CancelScope(shield=True), suppress(CallRefused):
+                await self._controls.release_clock()
+                await call("anvil_setLoggingEnabled", True)
+                if not self._exploration.keeps_chains:
+                    await call("evm_revert", snapshot)
 
-    async def _cautions(self) -> list[str]:
-        unrelayed = self._unrelayed.cautions()
-        if not self._readers.has_cautions:
-            return unrelayed
-        return await trio.to_thread.run_sync(lambda: self._readers.cautions(self._abis())) + unrelayed
+    # -- the `Host`, whose methods run in the search's thread
 
-    def begin_search(self, plan: Plan) -> bool:
-        """Prepare for `search_states`. Return False if a search is running, or if the kit has only repeated its request."""
-        if self.plan is not None and (plan == self.plan or not self.conversation.is_finished):
-            return False
-        self.plan = plan
-        self.conversation = Conversation()
-        self._scope = trio.CancelScope()
-        return True
+    def _run_exploration(self) -> Result:
+        result = self._exploration.run()
+        if result.coverage is None or result.failed is not None or not self._readers.has_cautions:
+            return result
+        return structs.replace(result, cautions=tuple(self._readers.cautions(self._abis())))
 
-    async def search_states(self, plan: Plan, methods: Mapping[str, Method], context: Context) -> None:
-        """Run the search, and give the kit its result."""
-        with self._scope:
-            reply: dict[str, Any]
-            try:
-                reply = {"report": await self._search(plan, methods, context)}
-            except (Unsupported, ShardnetError) as error:
-                reply = {"refusal": str(error)}
-            except NotRepeatable as error:
-                reply = {"unrepeatable": error.closure._asdict()}
-            except Exception:
-                _LOG.exception(LogEvent("rpc_fault", method="dev_searchStates"))
-                reply = {"refusal": "of an internal error, which the output of shardnet dev shows"}
-            self.conversation.finish(reply)
+    def perform(self, task: Task) -> Performed:
+        return trio.from_thread.run(self._perform, task)
 
-    async def _search(self, plan: Plan, methods: Mapping[str, Method], context: Context) -> Report:
+    def show(self, progress: str) -> None:
+        self._progress = progress
+
+    @contextmanager
+    def equal_times(self) -> Iterator[None]:
+        trio.from_thread.run(self._controls.freeze_clock)
+        try:
+            yield
+        finally:
+            trio.from_thread.run(self._controls.release_clock)
+
+    def search_states(self, plan: Plan, judge: Judge) -> Report:
+        try:
+            return trio.from_thread.run(self._search_states, plan, judge)
+        except ShardnetError as error:
+            raise Unsupported(str(error)) from error
+
+    def unrelayed(self) -> list[str]:
+        return trio.from_thread.run_sync(self._unrelayed.cautions)
+
+    async def _perform(self, task: Task) -> Performed:
+        requests: list[ShardRequest] = []
+        self._requests = requests
+        try:
+            answer = await self.conversation.ask(task)
+        finally:
+            self._requests = None
+        return Performed(self.conversation.number, answer, requests)
+
+    async def _search_states(self, plan: Plan, judge: Judge) -> Report:
+        async def ask_kit(closure: Closure) -> Verdict:
+            task = ClosureTask(*closure, keeps_error=False)
+            answer = await self.conversation.ask(task)
+            return judge(task, self.conversation.number, answer)
+
         network = self._network
         await network.wait_for_rest()
-        held = await network.backend.controls.held_messages()
-        if len(held) >= LISTED_PER_CHANNEL_MAX:
-            raise Unsupported(f"{LISTED_PER_CHANNEL_MAX} or more messages are held")
-        if any(map(len, network.core.pools.values())):
-            raise Unsupported("a transaction waits in the pool")
-        search = StateSearch(plan, network, methods, context, BlindSpots(self._readers, self._unrelayed), self.conversation.ask_kit)
+        held = await self._controls.held_messages()
+        self._require_support(len(held))
+        search = StateSearch(plan, network, self._plain, self._context, BlindSpots(self._readers, self._unrelayed), ask_kit)
         self.search = search
         try:
             ending = await search.run(held)
         finally:
             self.search = None
-        if ending == "time":
-            network.metrics.limit_hit("search_seconds_max")
-        elif ending == "memory":
-            network.metrics.limit_hit("search_megabytes_max")
-        failing = [target for target, has_succeeded in search.moves.tally.targets.items() if not has_succeeded]
-        codes = {each: await self._code(each.shard, each.address) for each in failing}
-        found = await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))
-        found.summary += await self._cautions()
-        self._has_reported = True
-        return found
+        await self.conversation.wait_for_kit()
+        if ending in _LIMIT_METRICS:
+            network.metrics.limit_hit(_LIMIT_METRICS[ending])
+        codes = {}
+        for target, has_succeeded in search.moves.tally.targets.items():
+            if not has_succeeded:
+                code = await network.executors[target.shard].request(Code("latest", target.address))
+                codes[target] = code or b""
+        return await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))
 
-    async def _code(self, shard: int, address: bytes) -> bytes:
-        code = await self._network.executors[shard].request(Code("latest", address))
-        return code or b""
+    def _require_support(self, held_count: int) -> None:
+        """Raise Unsupported if the model cannot start from the present state of the network."""
+        if self._network.forks.remotes:
+            raise Unsupported("the network forks another chain")
+        if any(stream.logs for stream in self._context.hub.streams.values()):
+            raise Unsupported("a client has subscribed to logs, and would get none")
+        if held_count >= LISTED_PER_CHANNEL_MAX:
+            raise Unsupported(f"{LISTED_PER_CHANNEL_MAX} or more messages are held")
+        if any(map(len, self._network.core.pools.values())):
+            raise Unsupported("a transaction waits in the pool")

@@ -182,31 +182,26 @@ export type Check = () => unknown;
 /** The options of `explore`. */
 export interface ExploreOptions extends DecodeOptions {
   /**
-   * Prefer "states", which covers every order. It throws if it reaches a limit, or needs something that its model of the chains lacks.
+   * By default, `explore` checks every order, and throws if it cannot. It uses "states", or "delays" if its model lacks something.
+   * "states" throws in that case too. "delays" and "random" may pass after a sample.
    * "delays" starts with the serial order, then delays one message, then two, and says which bound it has covered.
-   * Both throw for a mistake in the test, such as a check that never runs. The default, "random", draws each move, and only cautions.
    */
   search?: "states" | "delays" | "random";
   /** A check that runs after each step, delivery and job. Beside it, the invariant may be null. */
   always?: Check;
   /** The maximum number of orders. If there are more, "delays" and "random" run a sample. The default is 100. */
   ordersMax?: number;
-  /** The time limit of `search: "states"`. The default is 120. */
+  /** The maximum number of states of each search over states. The default is 100,000. */
+  statesMax?: number;
+  /** A time limit for each search over states. There is none by default, so that a busy machine cannot change the result. */
   secondsMax?: number;
-  /** About the most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
+  /** About the most memory that a search over states may add to `shardnet dev`. The default is 1000. */
   megabytesMax?: number;
-  /**
-   * With `search: "states"`, search a second time with one second per block, and throw unless that search completes too.
-   * By default, it runs only if a contract reads the time, and stops after about 2,000 states with a caution.
-   * It is always skipped if an order has already failed on the real chains.
-   */
+  /** Whether a second search over states takes one second per block. By default, it runs if the time matters to a contract. */
   advanceClock?: boolean;
-  /**
-   * With `search: "states"`, count states as one if they differ only in the adapters' finished jobs and sent messages, or in the coins paid
-   * for gas. If anything reads those, the search starts again and tells them apart. Use it whenever a scenario has an adapter.
-   */
+  /** Count states as one if they differ only in the adapters' history, for as long as nothing reads that. The default is true. */
   mergeAdapterStates?: boolean;
-  /** Make the arrival of an adapter's message a move of its own, before its job. By default, it arrives as soon as it is sent. */
+  /** Let other moves overtake the arrival of an adapter's message. The default is true, except for "delays" and "random". */
   delayArrivals?: boolean;
   /** The seed that chooses the sample. The default is 0. */
   seed?: number;
@@ -233,9 +228,9 @@ export interface ExploreOptions extends DecodeOptions {
 export interface Exploration {
   /** The number of orders that ran on the real chains. */
   orders: number;
-  /** Whether these were all distinct orders, or `search: "states"` has visited all states. */
+  /** Whether every order was checked. If the time matters to a contract, that includes the search with one second per block. */
   isComplete: boolean;
-  /** The printed summary. It names mistakes in the test, and the steps and messages that never succeeded or never sent anything. */
+  /** The printed summary. It names the steps and messages that never succeeded or never sent anything. */
   summary: string;
   /** If `ordersMax` ended a random search after ten orders or more, a rough estimate of the number of distinct orders. */
   ordersEstimate: number | null;
@@ -245,12 +240,12 @@ export interface Exploration {
    */
   delayBound?: number | null;
   /**
-   * After `search: "states"`: the number of distinct states that the orders pass through.
-   * Like `outcomes` and `isComplete`, it describes the first search, in which blocks have equal timestamps.
-   * If you pass `advanceClock`, all three describe the second search instead, unless a failure has ended the test before that search.
+   * After a search over states: the number of distinct states that the orders pass through.
+   * Like `outcomes`, it describes the first search, in which blocks have equal timestamps.
+   * With `advanceClock: true`, both describe the second search instead, unless the test has failed before that search.
    */
   states?: number;
-  /** After `search: "states"`: the number of distinct states in which they end. */
+  /** After a search over states: the number of distinct states in which they end. */
   outcomes?: number;
 }
 

@@ -7,4 +7,4 @@ export { create, deploy, deployEverywhere } from "./deploy.js";
 export { waitForMessages } from "./following.js";
 export { deliverMessage, failMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 export { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
-export { OrderFailed, explore } from "./orders.js";
+export { OrderFailed, explore } from "./explore.js";

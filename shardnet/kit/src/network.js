@@ -6,12 +6,12 @@ import { callTree, runTrace } from "./call-trees.js";
 import { pathPrefix, shardChain } from "./chains.js";
 import { create, deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
+import { explore } from "./explore.js";
+import { recording } from "./explore-requests.js";
 import { waitForMessages } from "./following.js";
 import { warnIfStale } from "./freshness.js";
 import { deliverMessage, failMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
-import { recording } from "./order-requests.js";
-import { explore } from "./orders.js";
 import { startDev } from "./process.js";
 import { projectErrors } from "./project.js";
 import { deployScript, scriptRun } from "./scripts.js";
@@ -132,10 +132,10 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     jobs: (options) => jobs(shards, withAbis(options)),
     runJob: (job, options) => runJob(shards, job, withAbis(options)),
     releaseJobs: () => releaseJobs(shards),
-    explore: (users, invariant, options) => explore(shards, users, invariant, {
-      trace: (hash) => runTrace(command, rpcUrl, hash, "--fold-inbox"), explorer, ...withAbis(options),
-      hasStrayCheck: typeof options === "function",
-    }),
+    explore(users, invariant, options) {
+      const trace = (hash) => runTrace(command, rpcUrl, hash, "--fold-inbox");
+      return explore(shards, users, invariant, typeof options === "function" ? options : { trace, explorer, ...withAbis(options) });
+    },
     snapshot: () => shards[0].snapshot(),
     async revert(id) {
       if (await shards[0].request({ method: "evm_revert", params: [id] })) return;

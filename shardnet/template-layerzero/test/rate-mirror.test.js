@@ -39,5 +39,5 @@ test("keeps the newest rate in any order", async () => {
   const publishes = (rate) => ({ name: `publishes ${rate}`, run: () => publish(rate), shard: 0 });
   const newestRateWins = async () => assert.equal(await mirroredRate(), 6n);
   // One job per order may also run out of gas, and is then retried.
-  await network.explore({ owner: [publishes(5n), publishes(6n)] }, newestRateWins, { search: "delays", failuresMax: 1 });
+  await network.explore({ owner: [publishes(5n), publishes(6n)] }, newestRateWins, { failuresMax: 1 });
 });

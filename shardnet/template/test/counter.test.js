@@ -26,7 +26,7 @@ test("fails over the limit", async () => {
 test("loses no addition in any order", async () => {
   const adds = (amount) => ({ name: `adds ${amount}`, run: () => counter.on[0].write.addOn([1, amount], fee), shard: 0 });
   const nothingIsLost = async () => assert.equal(await counter.on[1].read.total(), 5n);
-  await network.explore({ alice: [adds(2n)], bob: [adds(3n)] }, nothingIsLost, { search: "delays" });
+  await network.explore({ alice: [adds(2n)], bob: [adds(3n)] }, nothingIsLost);
 });
 
 test("reports an addition that fails", async () => {
@@ -36,5 +36,5 @@ test("reports an addition that fails", async () => {
     const rejected = await counter.on[0].getEvents.Rejected({}, { fromBlock: 0n });
     assert.equal(added.length + rejected.length, 1);
   }
-  await network.explore({ alice: [adds] }, isAddedOrRejected, { search: "delays", failuresMax: 1 });
+  await network.explore({ alice: [adds] }, isAddedOrRejected, { failuresMax: 1 });
 });

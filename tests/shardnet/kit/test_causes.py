@@ -11,7 +11,7 @@ import pytest
 from primitives.errors import UserError
 from shardnet.client.traces.mined import DEPTH_MAX
 from shardnet.testing import Network, OrderFailed, Progress, Step
-from shardnet.testing.orders.activity import TREES_MAX
+from shardnet.dev.exploring.chains.activity import TREES_MAX
 from tests.shardnet.kit.test_orders import DAY, FEE, lost_update, network, project, shared
 from tests.shardnet.kit.test_project import run
 

@@ -5,8 +5,8 @@ from random import Random
 from typing import NamedTuple
 from zlib import crc32
 
-from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP, failure_of, plain
-from shardnet.testing.orders.search import DelaySearch
+from shardnet.dev.exploring.chains.forced import OUT_OF_GAS, SKIP, failure_of, plain
+from shardnet.dev.exploring.searches.sampling import DelaySearch
 
 
 class Pending(NamedTuple):

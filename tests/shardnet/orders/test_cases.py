@@ -17,9 +17,9 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.testing import OrderFailed, start_network
-from shardnet.testing.orders.forced import failure_of
-from shardnet.testing.orders.run import OrderRun
-from shardnet.testing.orders.search import DelaySearch
+from shardnet.dev.exploring.chains.forced import failure_of
+from shardnet.dev.exploring.chains.run import OrderRun
+from shardnet.dev.exploring.searches.sampling import DelaySearch
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.orders.models import FailingWorld

@@ -5,7 +5,7 @@ from itertools import islice
 import pytest
 
 from primitives.errors import UserError
-from shardnet.testing.orders.search import DelaySearch
+from shardnet.dev.exploring.searches.sampling import DelaySearch
 from tests.shardnet.orders.models import DrawnWorld
 
 SMALL = {"a": 2, "b": 1}

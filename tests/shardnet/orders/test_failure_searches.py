@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from shardnet.testing.orders.forced import variants
-from shardnet.testing.orders.schedules import serial_moves
-from shardnet.testing.orders.search import DelaySearch, RandomSearch
+from shardnet.dev.exploring.chains.forced import variants
+from shardnet.dev.exploring.searches.schedules import serial_moves
+from shardnet.dev.exploring.searches.sampling import DelaySearch, RandomSearch
 from tests.shardnet.orders.models import FailingWorld
 
 PAIR = {"a": 1, "b": 1}

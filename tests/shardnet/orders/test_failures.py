@@ -8,10 +8,10 @@ import pytest
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Network, OrderFailed, start_network
-from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP
-from shardnet.testing.orders.forcing import possible_failures
-from shardnet.testing.orders.jobs import Backlog
-from shardnet.testing.orders.run import OrderRun
+from shardnet.dev.exploring.chains.forced import OUT_OF_GAS, SKIP
+from shardnet.dev.exploring.chains.forcing import possible_failures
+from shardnet.dev.exploring.chains.jobs import Backlog
+from shardnet.dev.exploring.chains.run import OrderRun
 from tests.shardnet.dev.test_failing import APP, CODE, FEE, text
 from tests.shardnet.orders.shop import TICKETS, Shop
 from tests.shardnet.orders.test_cases import run_in_kit

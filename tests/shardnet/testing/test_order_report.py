@@ -8,7 +8,7 @@ import pytest
 
 from shardnet.testing import OrderFailed
 from shardnet.testing.orders.cautions import failing_messages
-from shardnet.testing.orders.records import Delivery, Order
+from shardnet.dev.exploring.chains.records import Delivery, Order
 from tests.e2e.harness import ROOT
 from tests.shardnet.kit.test_project import run
 from tests.shardnet.testing.ledger import Ledger

@@ -6,7 +6,7 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.testing import OrderFailed, Step
-from shardnet.testing.orders.shrink import SHRINK_RUNS_MAX
+from shardnet.dev.exploring.report.shrink import SHRINK_RUNS_MAX
 from tests.shardnet.testing.ledger import Ledger
 
 
@@ -87,7 +87,7 @@ def test_error_of_a_shrinking_run_does_not_hide_the_failure(ledger: Ledger, monk
     def follow(*_: object) -> None:
         raise UserError("a message loop")
 
-    monkeypatch.setattr("shardnet.testing.orders.run.OrderRun.follow", follow)
+    monkeypatch.setattr("shardnet.dev.exploring.chains.run.OrderRun.follow", follow)
     assert failure(ledger, race(ledger), lambda: ledger.state["total"] == 5).left_out == ()
 
 

@@ -8,8 +8,8 @@ from random import Random
 import pytest
 
 from primitives.errors import UserError
-from shardnet.testing.orders.count import Choice, describe_estimate, estimate_orders
-from shardnet.testing.orders.tree import Moves, OrderTree
+from shardnet.dev.exploring.searches.count import Choice, describe_estimate, estimate_orders
+from shardnet.dev.exploring.searches.tree import Moves, OrderTree
 
 SHARDS = 3
 

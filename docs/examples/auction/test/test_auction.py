@@ -35,4 +35,4 @@ def test_only_the_leader_pays_whatever_fails(shardnet):
     refunds = Step("refunds alice", refund_alice, shard=1)
     settles = Step("settles", lambda: [settle_all(twin) for twin in gold.on])
     users = {"alice": [bids(alice, 100)], "bob": [bids(bob, 200), refunds]}
-    shardnet.explore(users, only_the_leader_has_paid, search="delays", failures_max=2, recover=[settles, refunds])
+    shardnet.explore(users, only_the_leader_has_paid, failures_max=2, recover=[settles, refunds])

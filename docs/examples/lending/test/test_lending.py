@@ -17,4 +17,4 @@ def test_every_loan_has_collateral(shardnet):
     def loan_is_covered():
         assert vault.read.locked(alice) >= 2 * lender.read.debt(alice)
 
-    shardnet.explore({"alice": [borrows, withdraws]}, loan_is_covered, search="states")
+    shardnet.explore({"alice": [borrows, withdraws]}, loan_is_covered)

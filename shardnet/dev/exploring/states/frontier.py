@@ -7,16 +7,13 @@ from typing import Generic, TypeVar
 
 DEPTH_FIRST_STATES_MAX = 2000
 """Number of states that are taken depth first. Their orders are close to the serial one, and so easy to read."""
-SAMPLE_DEPTH_FIRST_STATES_MAX = 50
 Item = TypeVar("Item")
 
 
 class Frontier(Generic[Item]):
     """Depth first, a large search would only vary the ends of one order. So it soon begins to follow random orders from random depths."""
 
-    def __init__(self, *, is_sample: bool = False) -> None:
-        """`is_sample` says that the search will stop early. It then leaves the serial order much sooner."""
-        self._depth_first_max = SAMPLE_DEPTH_FIRST_STATES_MAX if is_sample else DEPTH_FIRST_STATES_MAX
+    def __init__(self) -> None:
         self._by_depth: dict[int, list[Item]] = {}
         self._newest: list[Item] = []
         self._depth = 0
@@ -34,7 +31,7 @@ class Frontier(Generic[Item]):
     def take(self) -> Item:
         """Remove and return a state, if possible a successor of the last one."""
         self._taken += 1
-        is_random = self._taken > self._depth_first_max
+        is_random = self._taken > DEPTH_FIRST_STATES_MAX
         if self._newest:
             depth = self._depth
             self._by_depth.setdefault(depth, []).extend(self._newest)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Annotated, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 import msgspec
 
@@ -11,36 +11,31 @@ from primitives.receipts import CrossShardReceipt
 from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.shard import Version
 
-_Count = Annotated[int, msgspec.Meta(ge=0)]
-_Limit = Annotated[float, msgspec.Meta(gt=0)]
-_Address = Annotated[str, msgspec.Meta(pattern="^0x[0-9a-f]{40}$")]
 STOP = -1
 FAILED_ASSERT = bytes.fromhex("4e487b71") + (1).to_bytes(32)
 """The revert data of a failed Solidity `assert`, which is `Panic(1)`."""
-ADAPTERS_MAX = 256
-"""Maximum number of adapters in a plan. The kits find fewer."""
 
 
-class Plan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """A kit's description of a scenario."""
+class Plan(msgspec.Struct, frozen=True, kw_only=True):
+    """A scenario and the options of its search."""
 
-    steps: tuple[_Count, ...]
+    steps: tuple[int, ...]
     """The number of steps of each user."""
-    recovery_steps: _Count
+    recovery_steps: int
     has_always: bool
     has_invariant: bool
-    adapters: Annotated[frozenset[_Address], msgspec.Meta(max_length=ADAPTERS_MAX)]
-    """The adapters whose jobs the kit holds."""
-    failures_max: _Count
+    adapters: frozenset[str]
+    """The adapters whose jobs are held."""
+    failures_max: int
     retries: bool
     delay_arrivals: bool
     fail_fast: bool
-    seconds_max: _Limit
-    megabytes_max: _Limit
-    advance_clock: bool = False
+    seconds_max: float
+    megabytes_max: float
+    advance_clock: bool
     """Whether each block takes one second. Otherwise only steps move the clock."""
-    states_max: _Count | None = None
-    merge_adapter_states: bool = False
+    states_max: int
+    merge_adapter_states: bool
 
 
 class Closure(NamedTuple):
@@ -119,14 +114,14 @@ class Effect(NamedTuple):
     """The changes of jobs, if states with adapters merge."""
 
 
-class StepMove(msgspec.Struct, frozen=True, tag="step", tag_field="kind"):
+class StepMove(msgspec.Struct, frozen=True):
     """A user's next step."""
 
     user: int
     failure: None = None
 
 
-class DeliveryMove(msgspec.Struct, frozen=True, tag="delivery", tag_field="kind"):
+class DeliveryMove(msgspec.Struct, frozen=True):
     """The delivery of a channel's oldest message."""
 
     source: int
@@ -134,7 +129,7 @@ class DeliveryMove(msgspec.Struct, frozen=True, tag="delivery", tag_field="kind"
     failure: str | None = None
 
 
-class JobMove(msgspec.Struct, frozen=True, tag="job", tag_field="kind"):
+class JobMove(msgspec.Struct, frozen=True):
     """An attempt of a job. `number` is its position in the adapter's order of arrival."""
 
     shard: int

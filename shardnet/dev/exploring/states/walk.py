@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Literal, NamedTuple, TypeVar
+from typing import Literal, NamedTuple
 
 import trio
 from msgspec import structs
@@ -18,12 +18,11 @@ from shardnet.dev.exploring.states.records import STOP, Closure, JobMove, Move, 
 from shardnet.dev.worker import SLICE_SECONDS
 
 MOVES_MAX = 200
-"""Maximum number of moves in one order, as in the kits. Contracts can send each other messages without end."""
+"""Maximum number of moves in one order. Contracts can send each other messages without end."""
 STATE_BYTES = 650
 """Memory of one state with its path, besides the entries of its tuples."""
 ENTRY_BYTES = 8
 Ending = Literal["complete", "failure", "time", "memory", "states"]
-Key = TypeVar("Key")
 
 
 class Path(NamedTuple):
@@ -59,16 +58,14 @@ class Walk:
         self._stage = stage
         self._closures = closures
         self._moves = moves
-        self._waiting = Frontier[tuple[State, Path]](is_sample=plan.states_max is not None)
+        self._waiting = Frontier[tuple[State, Path]]()
         self._states_bytes = 0
         self.states: set[State] = set()
         self.outcomes: set[object] = set()
         """The shards and the clock at the end of each order, with its failure or None."""
         self.failed_outcomes = 0
-        self.failures: dict[int, FailingOrder] = {}
-        """The smallest order for each assertion that has failed."""
-        self.asserts: dict[object, FailingOrder] = {}
-        """The smallest order for each step and each target in which a Solidity `assert` has failed."""
+        self.failures: dict[object, FailingOrder] = {}
+        """The smallest order for each assertion of the test that has failed, and for each step or target whose Solidity `assert` has."""
 
     async def run(self, start: State, jobs: tuple[JobChange, ...], deadline: float) -> Ending:
         """Search from `start` until the trio time `deadline` at most, and return why the search has ended.
@@ -81,7 +78,7 @@ class Walk:
         while self._waiting:
             if STOP in self.failures or (self.failures and self._plan.fail_fast):
                 return "failure"
-            if self._plan.states_max is not None and len(self.states) >= self._plan.states_max:
+            if len(self.states) > self._plan.states_max:
                 return "states"
             if time.monotonic() >= turn_end:
                 await trio.lowlevel.checkpoint()
@@ -102,10 +99,9 @@ class Walk:
         elif path.length == MOVES_MAX:
             raise Unsupported(f"an order exceeds {MOVES_MAX} steps and deliveries, perhaps through a loop of messages")
         new = []
-        for move, after, failure, asserting, jobs in successors:
+        for move, after, raised, asserting, jobs in successors:
             longer = Path(move, path, path.length + 1, jobs)
-            if asserting is not None:
-                _keep_smallest(self.asserts, asserting, after, longer)
+            failure = raised if asserting is None else asserting
             if failure is None:
                 if after in self.states:
                     continue
@@ -125,16 +121,13 @@ class Walk:
             raise Unsupported("the check `always` changes the chains")
         return effect.verdict.failure
 
-    def _end(self, state: State, path: Path, failure: int | None) -> None:
+    def _end(self, state: State, path: Path, failure: object) -> None:
         outcome = (state.world.shards, state.world.clock, failure)
         if outcome not in self.outcomes:
             self.outcomes.add(outcome)
             self.failed_outcomes += failure is not None
-        if failure is not None:
-            _keep_smallest(self.failures, failure, state, path)
-
-
-def _keep_smallest(orders: dict[Key, FailingOrder], key: Key, state: State, path: Path) -> None:
-    order = FailingOrder((state.forced_failures, path.length), path)
-    if key not in orders or order.size < orders[key].size:
-        orders[key] = order
+        if failure is None:
+            return
+        order = FailingOrder((state.forced_failures, path.length), path)
+        if failure not in self.failures or order.size < self.failures[failure].size:
+            self.failures[failure] = order

@@ -1,0 +1,50 @@
+"""Finds out what a step has changed on the chains."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from shardnet.client.rpc import ShardClient
+
+
+@dataclass(frozen=True, slots=True)
+class Activity:
+    """The changes that one step, delivery or job has made to the chains."""
+
+    blocks: tuple[range, ...] = ()
+    """For a step, the blocks that it has mined on each shard."""
+    id: str | None = None
+    """For a message or job from before the order, its id. All others are in the tree of a step."""
+    is_idle: bool = False
+    """Whether this is a step that did not revert, mined no block and did not move the clock."""
+
+
+class StepWatch:
+    """Compares the chains before and after a step. Create it just before the step runs."""
+
+    def __init__(self, shards: Sequence[ShardClient], *, may_move_clock: bool) -> None:
+        self._shards = shards
+        self._heights = self._read_heights()
+        self._started = time.monotonic()
+        self._timestamp = self._read_timestamp() if may_move_clock else None
+
+    def finish(self, *, success: bool) -> Activity:
+        """Return the step's activity. `success` is false if it has reverted or raised."""
+        blocks = tuple(range(before + 1, after + 1) for before, after in zip(self._heights, self._read_heights(), strict=True))
+        has_mined = any(each.start != each.stop for each in blocks)
+        return Activity(blocks, is_idle=success and not has_mined and not self._has_moved_clock())
+
+    def _has_moved_clock(self) -> bool:
+        if self._timestamp is None:
+            return False
+        seconds = self._read_timestamp() - self._timestamp
+        # The clock also runs by itself, and timestamps are whole seconds.
+        return not 0 <= seconds < time.monotonic() - self._started + 1
+
+    def _read_heights(self) -> list[int]:
+        return [int(shard.call("eth_blockNumber"), 16) for shard in self._shards]
+
+    def _read_timestamp(self) -> int:
+        return int(self._shards[0].call("eth_getBlockByNumber", "pending", False)["timestamp"], 16)
