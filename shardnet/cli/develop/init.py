@@ -14,7 +14,6 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.cli.develop import strict_invariants
 from shardnet.cli.options import as_json, print_json
 from shardnet.client.hints import NAME, shell_word
 
@@ -58,8 +57,6 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         files = {name: source for name, source in files.items() if not name.is_relative_to(KIT_FOLDER)}
         kept = [*(name for name in kept if name in files), KIT_FOLDER]
     written = [name for name, source in files.items() if not os.path.lexists(folder / name) and _create(folder / name, source)]
-    for note in _kit_notes(folder, kept):
-        click.echo(f"note: {printable(note)}", err=True)
     commands = list(_next_commands(folder))
     if as_json:
         print_json({"folder": str(folder.absolute()), "written": [*map(str, written)], "kept": [*map(str, kept)], "next": commands})
@@ -83,15 +80,6 @@ def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
             is_unwanted = name == "pytest.ini" and any((folder / own).exists() for own in ("pyproject.toml", "setup.cfg", "tox.ini"))
             if source.is_file() and not is_unwanted and not name.startswith("node_modules/"):
                 yield target / (f".{name}" if name.partition("/")[0] in _HIDDEN else name), source
-
-
-def _kit_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
-    """Yield the problems that an existing project may have with the kit."""
-    settings = folder / "foundry.toml"
-    if KIT_FOLDER not in kept and strict_invariants.is_unset(settings):
-        yield strict_invariants.UNSET_NOTE
-    if note := strict_invariants.permission_note(settings):
-        yield note
 
 
 def _is_copy(path: Path, source: Path) -> bool:

@@ -23,10 +23,6 @@ seed = "0x1"
 runs = 1
 depth = 25
 shrink_run_limit = 0
-[profile.strict]
-fs_permissions = [{ access = "read", path = "foundry.toml" }]
-[external.shardnet]
-strict_invariants = true
 """
 UNHOOKED = ("library", "etchInALibrary", "lowLevelCall", "libraryThatLeavesHome", "constructor", "fallback", "functionOfTheTest")
 MISUSES = {
@@ -65,21 +61,21 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("profile", ["default", "strict"])
+@pytest.mark.parametrize("opt_out", ["", "yes"], ids=["strict", "opted out"])
 @pytest.mark.parametrize("options", [(), ("--isolate",)], ids=["plain", "isolated"])
-def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Path, options: tuple[str, ...], profile: str) -> None:
+def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Path, options: tuple[str, ...], opt_out: str) -> None:
     shutil.rmtree(project / "cache/invariant", ignore_errors=True)
     # With --json, forge itself fails on a failed invariant.
-    output = run(project, "forge", "test", *options, check=False, FOUNDRY_PROFILE=profile)
+    output = run(project, "forge", "test", *options, check=False, OPT_OUT=opt_out)
     found = re.findall(r"^\[FAIL: (.*)\]\n(?:\t.*\n)* invariant_(?:misuse_)?(\w+)", output, re.MULTILINE)
     failures = {name: reason for reason, name in found}
     expected = MISUSES | ({"prankingHandler": "set isolate = false"} if options else {})
     passing = ["directCallsSendMessages", "noReportIsTooHigh", "noJobIsLost", "mockIsFollowed", "caughtRevertLosesNothing"]
     passing += ["limitedGasIsFollowed", "staticCallIsFollowed", "homeShardNeedsNoHooks", "harmlessCheatcodesPass"]
-    if profile == "strict":
-        expected |= STRICT_MISUSES
-    else:
+    if opt_out:
         passing += [f"misuse_{name}" for name in STRICT_MISUSES]
+    else:
+        expected |= STRICT_MISUSES
     assert failures.keys() == expected.keys(), failures
     assert all(expected[name] in reason for name, reason in failures.items()), failures
     reverts = dict(re.findall(r"^\[PASS\] invariant_(\w+)\(\) \(runs: 1, calls: 25, reverts: (\d+)\)", output, re.MULTILINE))

@@ -39,10 +39,6 @@ PROTOCOL_ONLY = {
     "staking": {"settleOrder"},
     "mover": {"arrive", "refuse"},
 }
-STRICT_SETTINGS = (
-    "external.shardnet.strict_invariants = true",
-    'fs_permissions = [{ access = "read", path = "out" }, { access = "read", path = "foundry.toml" }]',
-)
 GAS_ERROR = 100
 """In forge, Inbox reads the current message from another slot, at a slightly lower cost."""
 GAS_ERRORS = {
@@ -104,8 +100,6 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("kit")
     shutil.copytree(SHOP, folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("node_modules", "out", "cache"))
     shutil.copytree(Path(__file__).parent / "project", folder, dirs_exist_ok=True)
-    setting, permission = STRICT_SETTINGS
-    (folder / "foundry.toml").write_text("\n".join([setting, (SHOP / "foundry.toml").read_text(), permission]))
     tarball = run(folder, "npm", "pack", "--offline", "--silent", ROOT / "shardnet" / "kit").strip()
     (folder / "node_modules" / "shardnet-kit").mkdir(parents=True)
     run(folder, "tar", "-xf", tarball, "-C", "node_modules/shardnet-kit", "--strip-components", "1")
@@ -200,14 +194,10 @@ def test_an_invariant_sees_a_handlers_change_or_the_kit_refuses_it(project: Path
 
 
 @pytest.mark.parametrize("template", ["template", "template-layerzero"])
-def test_a_template_has_strict_invariants_and_no_setting_that_forge_warns_of(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], template: str
-) -> None:
+def test_a_template_has_no_setting_that_forge_warns_of(tmp_path: Path, capsys: pytest.CaptureFixture[str], template: str) -> None:
     require_installed("forge", PACKAGES / ".bin/forge")
-    settings = (ROOT / "shardnet" / template / "foundry.toml").read_text()
-    assert set(STRICT_SETTINGS) <= set(settings.splitlines())
-    (tmp_path / "foundry.toml").write_text(settings)
-    assert "fs_permissions" in run(tmp_path, "forge", "config")
+    shutil.copy(ROOT / "shardnet" / template / "foundry.toml", tmp_path)
+    assert "isolate = false" in run(tmp_path, "forge", "config")
     assert "Warning" not in capsys.readouterr().out
 
 

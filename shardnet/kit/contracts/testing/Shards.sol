@@ -41,14 +41,14 @@ library Shards {
     struct Stored { bytes network; }
 
     /// Create `count` shards as copies of the present state, and select shard 0.
-    function start(uint32 count, uint32 rules, uint256 messagesPerBlock) internal {
+    function start(uint32 count, uint32 rules, uint256 messagesPerBlock, bool isStrict) internal {
         Forge.showCalls(false);
         Forge.setBusy(true);
         require(Forge.test() == address(0), "startShards was already called: call it once, in setUp");
         require(count >= 1 && count <= SHARDS_MAX, "startShards takes 1 to 32 shards");
         require(messagesPerBlock >= 1 && messagesPerBlock <= Genesis.MESSAGES_PER_BLOCK_MAX, "startShards takes 1 to 4096 messages per block");
         cheats.pauseGasMetering();
-        Forge.start(count);
+        Forge.start(count, isStrict);
         Network memory network;
         network.shards = new Shard[](count);
         for (uint32 left = count; left > 0; left--) {

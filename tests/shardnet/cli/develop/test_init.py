@@ -15,7 +15,6 @@ from tests.docker.clones import git
 from tests.shardnet.cli.test_commands import run
 
 WORKFLOW = ".github/workflows/shardnet.yml"
-STRICT = "external.shardnet.strict_invariants = true\n"
 
 
 def contents(folder):
@@ -38,36 +37,6 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     assert f"cd '{folder}'" in result["next"]
     assert initialized(folder, capsys) == {**result, "written": []}
     assert contents(folder) == files
-
-
-@pytest.mark.parametrize(
-    ("settings", "is_noted"),
-    [
-        ("[profile.default]", True),
-        (f"# {STRICT}", True),
-        (f"[profile.default]\n{STRICT}", True),
-        ("external = 1", True),
-        ("not TOML", True),
-        (f"{STRICT}not TOML", False),
-        ("external.shardnet.strict_invariants = false", False),
-    ],
-)
-def test_init_points_to_strict_invariants_unless_the_project_has_chosen(tmp_path, capsys, settings, is_noted):
-    (tmp_path / "foundry.toml").write_text(settings)
-    assert run("init", tmp_path, "--json") == 0
-    assert capsys.readouterr().err.endswith("docs/guide/developing.md#strict-invariants\n") == is_noted
-    assert "\n### Strict invariants\n" in (init.PACKAGE.parent / "docs/guide/developing.md").read_text()
-
-
-def test_init_says_that_strict_invariants_lack_their_permission_even_if_it_keeps_the_kit(tmp_path, capsys):
-    (tmp_path / init.KIT_FOLDER).mkdir(parents=True)
-    (tmp_path / init.KIT_FOLDER / "package.json").write_text("older")
-    (tmp_path / "foundry.toml").write_text(STRICT)
-    assert run("init", tmp_path, "--json") == 0
-    assert capsys.readouterr().err == (
-        "note: strict_invariants has no effect, because the kit may not read foundry.toml: "
-        'add { access = "read", path = "foundry.toml" } to fs_permissions in [profile.default]\n'
-    )
 
 
 def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path):
