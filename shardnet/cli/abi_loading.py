@@ -8,15 +8,15 @@ from pathlib import Path
 import click
 
 from shardnet.client.abis import Abis, Contract, load_abis
-from shardnet.client.abis.freshness import stale_warning
+from shardnet.client.abis.freshness import find_staleness
 from shardnet.client.abis.verified import VerifiedAbis
 from shardnet.client.rpc import Client
 
 
 def warn_if_stale(*contracts: Contract) -> None:
     """Warn about the first of `contracts` whose source has changed since it was compiled."""
-    if warning := next(filter(None, map(stale_warning, contracts)), None):
-        click.echo(f"warning: {warning}", err=True)
+    if stale := next(filter(None, map(find_staleness, contracts)), None):
+        click.echo(f"warning: {stale.sentence}", err=True)
 
 
 def check_abis(paths: Sequence[Path]) -> None:

@@ -24,12 +24,11 @@ import importlib
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from shardnet.client.abis.lookup import read_artifact
     from shardnet.client.adapters.pending import Job
     from shardnet.client.held import HeldMessage
     from shardnet.client.scripts.forge import ScriptFailed
     from shardnet.testing.adapters import Adapter
-    from shardnet.testing.builds import StaleBuildWarning
+    from shardnet.testing.builds import StaleBuildWarning, read_artifact
     from shardnet.testing.call_trees import CallTree
     from shardnet.testing.contracts import Contract, Deployed
     from shardnet.testing.explore.records import Exploration, OrderFailed, Step

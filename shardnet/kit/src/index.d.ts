@@ -175,6 +175,6 @@ export function connect(url?: string, options?: { accounts?: Account[] } & Pick<
 
 /**
  * Read the JSON file that a compiler or framework wrote for one contract, such as `out/Counter.sol/Counter.json`.
- * Warn if a source has changed since forge or Hardhat built it.
+ * Throw if a source has changed since forge or Hardhat built it. If that is only suspected, emit a `StaleBuildWarning`.
  */
 export function readArtifact<abi extends Abi = Abi>(path: string | URL): Artifact<abi>;

@@ -1,2 +1,2 @@
-export * from "./actions.js";
+export * from "./node-actions.js";
 export { connect, readArtifact, startNetwork } from "./network.js";

@@ -4,12 +4,12 @@ import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/acc
 import { adapter } from "./adapters.js";
 import { callTree, runTrace } from "./call-trees.js";
 import { pathPrefix, shardChain } from "./chains.js";
-import { create, deploy, deployEverywhere } from "./deploy.js";
+import { create, deploy, deployEverywhere } from "./node-actions.js";
 import { explainingReverts } from "./errors.js";
 import { explore } from "./explore.js";
 import { recording } from "./explore-requests.js";
 import { waitForMessages } from "./following.js";
-import { warnIfStale } from "./freshness.js";
+import { checkBuild } from "./freshness.js";
 import { deliverMessage, failMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 import { startDev } from "./process.js";
@@ -24,10 +24,14 @@ const POLL_MS = 50;
 const defaultCommand = () => process.env.SHARDNET_COMMAND || "shardnet";
 
 export function readArtifact(path) {
+  const artifact = parseArtifact(path);
+  checkBuild(artifact, path);
+  return artifact;
+}
+
+function parseArtifact(path) {
   try {
-    const artifact = JSON.parse(readFileSync(path, "utf8"));
-    warnIfStale(artifact, path);
-    return artifact;
+    return JSON.parse(readFileSync(path, "utf8"));
   } catch (cause) {
     if (cause.code === "ENOENT" && typeof path === "string" && /^[\w$]+(\.sol)?$/.test(path)) {
       const name = path.replace(".sol", "");
@@ -99,7 +103,6 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
   }
   learnErrors(projectErrors("."));
   async function deployWith(action, artifact, options) {
-    warnIfStale(artifact);
     const deployed = await action(shards, artifact, { ...options, errors: [...options?.errors ?? [], ...errors.values()] });
     learnErrors(artifact.abi);
     for (const each of action === deployEverywhere ? abis : [abis[options.shard]]) each.set(deployed.address, artifact.abi);

@@ -13,12 +13,13 @@ from typing import Any
 import pytest
 
 from primitives.dev_accounts import COIN
+from primitives.errors import UserError
 from primitives.receipts import alias_of
 from primitives.rules import BLOCK_RULES, NEWEST
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import Artefact, abi_type, artefact
 from shardnet.client.abis import load_abis
-from shardnet.client.abis.freshness import stale_warning
+from shardnet.client.abis.freshness import find_staleness
 from shardnet.client.rpc import CallRefused
 from shardnet.testing import Reverted, connect, read_artifact, start_network
 from tests.e2e.clients import PACKAGES, require_installed
@@ -223,11 +224,12 @@ def test_forge_gas_report_counts_a_callback_once(project: Path) -> None:
 
 
 def test_a_real_forge_build_is_stale_only_after_an_edit(project: Path, tmp_path: Path) -> None:
-    assert [each.name for each in load_abis((), project).contracts if stale_warning(each)] == []
+    assert [each.name for each in load_abis((), project).contracts if find_staleness(each)] == []
     for name in ("out", "src", "node_modules/shardnet-kit"):
         shutil.copytree(project / name, tmp_path / name)
     (tmp_path / "node_modules/shardnet-kit/contracts/ShardApp.sol").write_text("// edited")
-    assert "ShardApp.sol has changed: run `forge build`" in str(stale_warning(read_artifact("Probe", tmp_path)))
+    with pytest.raises(UserError, match=r"ShardApp\.sol has changed: run `forge build`"):
+        read_artifact("Probe", tmp_path)
 
 
 def test_kit_viem_tests_pass(project: Path) -> None:

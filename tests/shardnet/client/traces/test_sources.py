@@ -1,4 +1,4 @@
-"""Source lines and warnings of stale builds come from the real output of solc and Hardhat.
+"""Source lines and findings of stale builds come from the real output of solc and Hardhat.
 
 tests/shardnet/kit/test_project.py covers forge.
 """
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from shardnet.client.abis.files import read_file
-from shardnet.client.abis.freshness import stale_warning
+from shardnet.client.abis.freshness import Staleness, find_staleness
 from shardnet.client.abis.sources import source_map
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
@@ -45,24 +45,25 @@ def revert_lines(path: Path) -> set[str | None]:
     return set() if lines is None else {lines.first_line([pc]) for pc, byte in enumerate(top.runtime_code) if byte == 0xFD}
 
 
-def warning(path: Path) -> str | None:
-    return stale_warning(next(contract for contract in read_file(path) if contract.name == "Top"))
+def staleness(path: Path) -> Staleness | None:
+    return find_staleness(next(contract for contract in read_file(path) if contract.name == "Top"))
 
 
-def kit_warning(path: Path) -> str:
+def kit_error(path: Path) -> str:
+    """Return the error with which the kit rejects an artifact, or else its warnings."""
     script = f'(await import("{ROOT}/shardnet/kit/src/index.js")).readArtifact("{path}")'
-    return subprocess.run(["node", "--input-type=module", "-e", script], capture_output=True, text=True, check=True).stderr
+    return subprocess.run(["node", "--input-type=module", "-e", script], capture_output=True, text=True, check=False).stderr
 
 
 def require_lines_until_a_source_changes(project: Path, *paths: Path) -> None:
     for path in paths:
         assert revert_lines(path) >= {"contracts/Base.sol:5", "contracts/Top.sol:4"}, path
-        assert warning(path) is None, path
+        assert staleness(path) is None, path
     (project / "contracts/Base.sol").write_text("\n" + SOURCES["contracts/Base.sol"])
     for path in paths:
         os.utime(path, (0, 0))
         assert revert_lines(path) == set(), path
-        assert "the build of Top is out of date" in str(warning(path)), path
+        assert "the build of Top is out of date" in str(staleness(path)), path
 
 
 def test_source_lines_are_found_from_both_the_standard_and_the_combined_json_of_solc(project: Path) -> None:
@@ -78,6 +79,7 @@ def test_source_lines_are_found_from_both_the_standard_and_the_combined_json_of_
     (project / "out/standard.json").write_text(json.dumps(output))
     (project / "out/combined.json").write_text(json.dumps({"contracts": {"contracts/Top.sol:Top": entry}, "sourceList": sorted(SOURCES)}))
     require_lines_until_a_source_changes(project, *(project / "out").iterdir())
+    assert [staleness(project / "out" / name).is_proven for name in ("standard.json", "combined.json")] == [True, False]
 
 
 @pytest.mark.parametrize("name", HARDHATS)
@@ -92,7 +94,8 @@ def test_source_lines_are_found_from_hardhat_build_info(project: Path, name: str
     done = subprocess.run([modules / ".bin/hardhat", "compile"], cwd=project, env=variables, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     artifact = project / "artifacts/contracts/Top.sol/Top.json"
-    assert "StaleBuildWarning" not in kit_warning(artifact)
+    assert kit_error(artifact) == ""
     require_lines_until_a_source_changes(project, artifact)
-    for text in (str(warning(artifact)), kit_warning(artifact)):
-        assert "because contracts/Base.sol has changed: run `npx hardhat compile`" in text
+    sentence = "build of Top is out of date, because contracts/Base.sol has changed: run `npx hardhat compile`"
+    assert staleness(artifact) == (f"the {sentence}", True)
+    assert f"\nError: The {sentence}.\n" in kit_error(artifact)

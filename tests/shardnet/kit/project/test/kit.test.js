@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { OUTBOX, connect, outboxAbi, readArtifact, startNetwork } from "shardnet-kit";
-import { encodeFunctionData, parseEther, zeroHash } from "viem";
+import * as actions from "shardnet-kit/actions";
+import { encodeFunctionData, keccak256, parseEther, zeroHash } from "viem";
 
 const net = await startNetwork({ shards: 3, args: ["--no-settle", "--chain-id-base", "900"] });
 after(net.stop);
@@ -133,7 +134,7 @@ test("fails a held call and its callback", async () => {
   await net.releaseMessages();
 });
 
-test("warns of a build that is older than its source", async (context) => {
+test("rejects a build that is older than its source", async (context) => {
   const { mock } = context.mock.method(process, "emitWarning", () => {});
   const home = process.cwd(), copy = mkdtempSync(join(tmpdir(), "stale-")), path = "out/Probe.sol/Picky.json";
   context.after(() => { process.chdir(home); rmSync(copy, { recursive: true }); });
@@ -143,14 +144,23 @@ test("warns of a build that is older than its source", async (context) => {
   writeFileSync("src/Probe.sol", readFileSync("src/Probe.sol", "utf8").replaceAll("\n", "\r\n"));
   readArtifact(path);
   writeFileSync("src/Probe.sol", "// edited");
-  readArtifact("old/Picky.json");
+  await net.deploy(readArtifact("old/Picky.json"), { shard: 0, args: [2n] });
+  const error = { message: "The build of Picky is out of date, because src/Probe.sol has changed: run `forge build`." };
+  assert.throws(() => readArtifact(path), error);
+  const imported = JSON.parse(readFileSync(path)), options = { shard: 0, args: [2n] };
+  for (const name of ["create", "deploy", "deployEverywhere"]) {
+    await assert.rejects(net[name](imported, options), error);
+    await assert.rejects(actions[name](net.shards, imported, options), error);
+  }
   assert.equal(mock.callCount(), 0);
-  for (const artifact of [readArtifact(path), JSON.parse(readFileSync(path))]) await net.deploy(artifact, { shard: 0, args: [2n] });
-  const warning = ["The build of Picky is out of date, because src/Probe.sol has changed: run `forge build`.", "StaleBuildWarning"];
-  assert.deepEqual(mock.calls.map((call) => call.arguments), [warning, warning]);
-  writeFileSync("package.json", JSON.stringify({ scripts: { build: "forge build" } }));
-  readArtifact(path);
-  assert.match(mock.calls[2].arguments[0], /run `npm run build`/);
+  cpSync("out", "previous", { recursive: true });
+  await net.deploy(readArtifact("previous/Probe.sol/Picky.json"), options);
+  assert.deepEqual(mock.calls.map((call) => call.arguments), [[error.message, "StaleBuildWarning"]]);
+  // After a new build with the same code, the imported copy is as good as the new artifact.
+  const rebuilt = structuredClone(imported);
+  rebuilt.metadata.sources["src/Probe.sol"].keccak256 = keccak256(readFileSync("src/Probe.sol"));
+  writeFileSync(path, JSON.stringify(rebuilt));
+  await net.deploy(imported, options);
 });
 
 for (const ending of ["", 'process.kill(process.pid, "SIGKILL")']) {
