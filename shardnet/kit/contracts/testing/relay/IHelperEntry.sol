@@ -11,7 +11,7 @@ interface IHelperEntry {
     function shardnetHasUnhookedChange(bytes calldata accesses) external view returns (bool);
 
     // The functions of the same names in the library `Forge` describe these.
-    function shardnetStart(uint256 shardCount, bool isStrict) external payable;
+    function shardnetStart(uint256 shardCount) external payable;
     function shardnetCheckCaller() external payable returns (bool isStopped);
     function shardnetStoreNetwork(bytes calldata network) external payable;
     function shardnetWrittenSlots(bytes32[] memory known) external payable returns (bytes32[] memory);
