@@ -7,8 +7,7 @@ import warnings
 from pathlib import Path
 from types import FrameType
 
-from shardnet.client import abis
-from shardnet.client.abis import lookup
+from shardnet.client.abis import Contract, lookup
 from shardnet.client.abis.freshness import Staleness, find_staleness
 
 
@@ -20,7 +19,7 @@ class StaleBuildWarning(UserWarning):
     """
 
 
-def read_artifact(artifact: str | Path, folder: Path = Path()) -> abis.Contract:
+def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
     """Load a compiled contract from the project in `folder`. `artifact` is a contract name, a file path, or `FILE:NAME`.
 
     If the project has no contract of that name, the name may be that of a library contract, such as "split".
@@ -32,7 +31,7 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> abis.Contract:
     return contract
 
 
-def check_builds(*contracts: abis.Contract) -> None:
+def check_builds(*contracts: Contract) -> None:
     """Raise NotDeployable if one of `contracts` is provably out of date. Otherwise warn of the first that may be.
 
     The warning points at the caller's line outside this package.

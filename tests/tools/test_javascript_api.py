@@ -45,7 +45,7 @@ def node(folder: Path, script: str) -> object:
 @pytest.mark.parametrize("subpath", [subpath for subpath, target in EXPORTS.items() if isinstance(target, dict)])
 def test_page_has_exactly_the_values_that_an_entry_point_exports(subpath: str) -> None:
     """This reads the .js file, so it needs no Node.js. Entry points only re-export."""
-    code = re.sub(r'//.*|export \* from "./actions.js";', "", (KIT / EXPORTS[subpath]["default"]).read_text())
+    code = re.sub(r'//.*|export \* from "./node-actions.js";', "", (KIT / EXPORTS[subpath]["default"]).read_text())
     reexport = r'export \{([\w, ]+)\} from "[^"]+";'
     assert re.sub(reexport, "", code).strip() == ""
     exported = sorted(re.findall(r"\w+", " ".join(re.findall(reexport, code))))
