@@ -38,10 +38,10 @@ _ADVICE = {
     "NoRefundAddress(address)": "a message that is sent from a callback or a remote call needs a refund address: override refundAddress()",
     "PoolEmpty(uint256,uint256)": (
         "the adapter cannot pay for the message: send coins to it, or refill it with `shardnet adapter STANDARD`"
-        " (add --strict for a strict one)"
+        " (add --no-strict for a basic one)"
     ),
     "UnknownDestination(uint256)": (
-        "no other shard has the id {0}: `shardnet adapter STANDARD` prints the ids (add --strict for a strict adapter)"
+        "no other shard has the id {0}: `shardnet adapter STANDARD` prints the ids (add --no-strict for a basic adapter)"
     ),
 }
 

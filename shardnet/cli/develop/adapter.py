@@ -13,10 +13,15 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement, adapter_text
 
 
-@click.command(epilog="Example: shardnet adapter layerzero --strict")
+@click.command(epilog="Example: shardnet adapter layerzero")
 @click.argument("standard", type=click.Choice(STANDARDS, case_sensitive=False))
-@click.option("--strict", is_flag=True, help="Deploy the strict adapter, which behaves as the published contracts do.")
-@click.option("--relayer-gas", is_flag=True, help="With --strict, deploy the mailbox whose jobs get the gas of Hyperlane's relayer.")
+@click.option(
+    "--strict/--no-strict",
+    default=True,
+    show_default=True,
+    help="Deploy the strict adapter, which behaves as the published contracts do, or the basic one, which accepts more.",
+)
+@click.option("--relayer-gas", is_flag=True, help="Deploy the strict mailbox whose jobs get the gas of Hyperlane's relayer.")
 @key_option("Account that pays", default="0")
 @click.option("--pool", type=COINS, default=str(POOL_COINS), show_default=True, help="Coins that each shard's pool is filled up to.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")

@@ -189,8 +189,8 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     multiple=True,
     metavar="STANDARD[@ADDRESS][=IDS][:OPTION]...",
     callback=lambda context, option, texts: tuple(map(parse_placement, texts)),
-    help="Start with an adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them. "
-    "The options are strict, relayer-gas for the jobs of hyperlane, gas=NUMBER for those of erc7786, "
+    help="Start with a strict adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them. "
+    "The options are no-strict for the basic adapter, relayer-gas for the jobs of hyperlane, gas=NUMBER for those of erc7786, "
     "and ROLE=ADDRESS,ADDRESS for a hard-coded library or hook.",
 )
 @alloc_options

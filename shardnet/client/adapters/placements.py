@@ -36,13 +36,15 @@ class Placement:
     address: str | None = None
     ids: Sequence[int] | None = None
     """One id for each shard."""
-    is_strict: bool = False
+    is_strict: bool = True
     gas: int | None = None
     """The gas of an ERC-7786 gateway's jobs."""
     contracts: Mapping[str, str | Sequence[str]] | None = None
     """The addresses that get a copy of a satellite, by its role."""
     has_relayer_gas: bool = False
     """True for the strict mailbox whose jobs get the gas of Hyperlane's relayer."""
+    keeps_basic: bool = False
+    """True if `dev --adapter` has no options, so that a stored chain keeps the basic adapter on which its applications are deployed."""
 
     def __post_init__(self) -> None:
         if self.standard not in STANDARDS:
@@ -81,13 +83,13 @@ class Placement:
         if self.standard != "hyperlane":
             raise BadPlacement(f"only Hyperlane's jobs can get the relayer's gas: leave out that option for {self.standard}")
         if not self.is_strict:
-            raise BadPlacement("only a strict mailbox can give the relayer's gas: add strict")
+            raise BadPlacement("a basic mailbox cannot give the relayer's gas: choose the strict one, which is the default")
 
     def _check_gas(self) -> None:
         if self.standard != "erc7786":
             raise BadPlacement(f"a {self.standard} message names its own gas: leave out the adapter's gas")
         if not self.is_strict:
-            raise BadPlacement("only a strict gateway lets you choose the gas of jobs: add strict")
+            raise BadPlacement("a basic gateway gives all jobs the same gas: choose the strict one, which is the default")
         if type(self.gas) is not int or not 0 < self.gas <= JOB_GAS_MAX:
             raise BadPlacement(f"the gas of jobs must be a whole number from 1 to {JOB_GAS_MAX}: correct it")
 
@@ -102,7 +104,7 @@ class Placement:
                 remedy = f"choose one of {', '.join(roles)}" if roles else "leave it out"
                 raise BadPlacement(printable(f"the {self.standard} adapter has no contract with the role {role!r}: {remedy}"))
             if not self.is_strict:
-                raise BadPlacement(f"only a strict adapter has the contract {role}: add strict")
+                raise BadPlacement(f"a basic adapter has no {role}: choose the strict one, which is the default")
             addresses = self.copies_of(role)
             if not isinstance(addresses, (list, tuple)) or len(addresses) > COPIES_MAX:
                 raise BadPlacement(f"{role} must be an address, or a list of up to {COPIES_MAX}: correct it")
@@ -111,7 +113,7 @@ class Placement:
 
 
 def parse_placement(text: str) -> Placement:
-    """Parse `STANDARD[@ADDRESS][=ID,ID][:strict][:relayer-gas][:gas=N][:ROLE=ADDRESS,ADDRESS]`. The options may have any order."""
+    """Parse `STANDARD[@ADDRESS][=ID,ID][:strict|:no-strict][:relayer-gas][:gas=N][:ROLE=ADDRESS,ADDRESS]`, with options in any order."""
     head, *options = text.split(":")
     found = re.fullmatch(r"([^@=]*)(?:@([^=]*))?(?:=(\d{1,20}(?:,\d{1,20})*))?", head, re.ASCII)
     if found is None:
@@ -125,16 +127,19 @@ def parse_placement(text: str) -> Placement:
             gas = int(option.removeprefix("gas="))
         elif copies := re.fullmatch(r"(?!gas=|strict=)(\w+)=(.*)", option):
             contracts.setdefault(copies[1], []).extend(copies[2].split(","))
-        elif option not in ("strict", "relayer-gas"):
-            remedy = "write :strict, :relayer-gas, :gas=NUMBER or :ROLE=ADDRESS,ADDRESS after the address and ids"
+        elif option not in ("strict", "no-strict", "relayer-gas"):
+            remedy = "write :no-strict, :relayer-gas, :gas=NUMBER or :ROLE=ADDRESS,ADDRESS after the address and ids"
             raise BadPlacement(printable(f"{option!r} is not an option of an adapter: {remedy}"))
+    if "strict" in options and "no-strict" in options:
+        raise BadPlacement("an adapter cannot have both :strict and :no-strict: leave out one of them")
     ids = None if found[3] is None else tuple(map(int, found[3].split(",")))
-    return Placement(found[1].lower(), found[2], ids, "strict" in options, gas, contracts or None, "relayer-gas" in options)
+    is_strict = "no-strict" not in options
+    return Placement(found[1].lower(), found[2], ids, is_strict, gas, contracts or None, "relayer-gas" in options, keeps_basic=not options)
 
 
 def adapter_text(adapter: Mapping[str, Any]) -> str:
     """Return the lines that give an adapter's address, ids and satellites, from its description in JSON."""
-    name = ("strict " if adapter.get("strict") else "") + adapter["standard"]
+    name = ("strict " if adapter.get("strict") else "basic ") + adapter["standard"]
     ids = f"{ID_NAMES[adapter['standard']]} {', '.join(map(str, adapter['ids']))}"
     satellites = [f"  its {role} is at {address}" for role, address in adapter.get("contracts", {}).items()]
     variant = " with the relayer's gas" if adapter.get("relayer_gas") else ""

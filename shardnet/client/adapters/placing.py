@@ -64,7 +64,7 @@ def check_kind(placement: Placement, code: bytes) -> None:
     if found is None or found == build_of(placement):
         return
     if found.is_strict != placement.is_strict:
-        problem = "is not strict: leave out strict" if placement.is_strict else "is strict: request a strict one"
+        problem = "is not strict: request it with strict=False or :no-strict" if placement.is_strict else "is strict: request a strict one"
     else:
         problem = "gives the relayer's gas: add that option" if found.has_relayer_gas else "lacks the relayer's gas: leave out that option"
     raise BadPlacement(f"the adapter at {with_checksum(address_of(placement))} {problem}, or choose another address")

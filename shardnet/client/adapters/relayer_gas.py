@@ -20,7 +20,7 @@ def relayer_gas_hint(option: str) -> str:
 
 def command_hint(place: CommandTarget) -> str:
     """Return the hint with the command that deploys the mailbox."""
-    return relayer_gas_hint(place.command("adapter hyperlane --strict --relayer-gas"))
+    return relayer_gas_hint(place.command("adapter hyperlane --relayer-gas"))
 
 
 def lacks_relayer_gas(code: bytes, reason: str | None) -> bool:

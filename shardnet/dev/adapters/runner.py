@@ -22,6 +22,7 @@ from shardnet.dev.settings import Settings
 
 if TYPE_CHECKING:
     from shardnet.client.abis import Abis
+    from shardnet.client.adapters.placements import Placement
     from shardnet.dev.adapters.shard import AdapterShard
 
 _EVENTS = (b"JobQueued(bytes32,address,bytes4)", b"JobDone(bytes32)")
@@ -36,6 +37,10 @@ _NONCE_MASKS = [bloom_bits(keccak256(signature)) for signature in _NONCE_EVENTS]
 _NO_LOGS = b"\xb9\x01\x00" + bytes(256)
 """An empty bloom filter in an encoded header. Searching for it is faster than decoding."""
 _DELIVERING = ("dev_settle", "dev_deliverMessage", "dev_failMessage", "dev_holdMessages")
+_BASIC_KEPT = (
+    "the stored chain keeps its basic {standard} adapter, which accepts messages that fail in production: "
+    "start a new chain to get the strict one, or add :no-strict to --adapter"
+)
 _LOG = logging.getLogger("shardnet.dev")
 
 Arguments = TypeVar("Arguments")
@@ -50,6 +55,7 @@ class JobRunner:
         self._network = network
         self._abis = abis
         self._settings = settings
+        self._placements = list(settings.adapters)
         self._used: set[int] = set()
         """The shards that may have jobs."""
         self._due: set[int] = set()
@@ -68,8 +74,10 @@ class JobRunner:
         nursery.start_soon(self._run)
         if not self._settings.adapters:
             return {}
+        if has_history:
+            self._placements = [await self._as_stored(placement) for placement in self._placements]
         await self._place()
-        return {"adapters": [await self._shard(0).describe(placement) for placement in self._settings.adapters]}
+        return {"adapters": [await self._shard(0).describe(placement) for placement in self._placements]}
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Wrap the JSON-RPC methods, so that those that wait for messages also wait for jobs, and a reset places the adapters again."""
@@ -155,8 +163,19 @@ class JobRunner:
         except ShardnetError as error:
             _LOG.warning(LogEvent("job_not_run", "{reason}: run it with `shardnet jobs --retry`", reason=error))
 
+    async def _as_stored(self, placement: Placement) -> Placement:
+        """Return the basic form of a placement that names no kind, if the stored chain has only that adapter. Else return the placement."""
+        shard = self._shard(0)
+        if not placement.keeps_basic or await shard.has_adapter(placement):
+            return placement
+        basic = replace(placement, is_strict=False)
+        if not await shard.has_adapter(basic):
+            return placement
+        _LOG.warning(LogEvent("basic_adapter_kept", _BASIC_KEPT, standard=placement.standard))
+        return basic
+
     async def _place(self) -> None:
-        for placement in self._settings.adapters:
+        for placement in self._placements:
             shards = [self._shard(shard) for shard in self._network.executors]
             planned = [await shard.plan(placement) for shard in shards]
             for shard, edits in zip(shards, planned, strict=True):

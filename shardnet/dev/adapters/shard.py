@@ -46,6 +46,12 @@ class AdapterShard:
         placement.check_shards(len(self._network.executors))
         return edits_for(placement, {address: await self._account(address, slots) for address, slots in site_slots(placement).items()})
 
+    async def has_adapter(self, placement: Placement) -> bool:
+        """Return whether this shard already has an adapter of the placement's kind, with its address and ids."""
+        ids = list(placement.ids or ())
+        account = await self._account(address_of(placement), range(len(ids)))
+        return account.code == build_of(placement).contract.runtime_code and account.words == ids
+
     async def edit(self, edits: Sequence[Operation]) -> None:
         for edit in edits:
             await self._network.backend.controls.operate(self._shard, edit)

@@ -109,7 +109,7 @@ def _unfinished_jobs(record: Record, abis: Abis) -> Iterator[str]:
             reason = abis.reason(log.data[64 : 64 + int.from_bytes(log.data[32:64], "big")])
             yield f"failed: job 0x{log.id.hex()}: {reason or 'reverted without a reason'}"
             if lacks_relayer_gas(log.code, reason):
-                yield relayer_gas_hint("--adapter hyperlane:strict:relayer-gas")
+                yield relayer_gas_hint("--adapter hyperlane:relayer-gas")
         elif log.topic == JOB_QUEUED:
             yield f"waiting: job 0x{log.id.hex()}"
 

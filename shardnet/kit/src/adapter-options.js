@@ -15,7 +15,7 @@ const RESERVED_ADDRESS_MAX = 0xffffn;
  * Return the placement that the options describe, or throw if an adapter cannot have them. Its `address`, `ids` and `gas` may be undefined.
  * Its `copies` have the `address` and `artifact` of each hard-coded satellite. All addresses have their checksum.
  */
-export function placementOf(shardCount, standard, { address, ids, strict = false, relayerGas = false, gas, contracts = {} }) {
+export function placementOf(shardCount, standard, { address, ids, strict = true, relayerGas = false, gas, contracts = {} }) {
   if (!ADAPTERS.has(standard)) {
     throw new RangeError(printable(`There is no adapter for "${standard}": choose one of ${[...ADAPTERS.keys()].join(", ")}.`));
   }
@@ -56,12 +56,12 @@ function checkIds(shardCount, standard, ids) {
 function checkRelayerGas(standard, strict, relayerGas) {
   if (relayerGas !== true) throw new TypeError("`relayerGas` has the wrong type: pass true or false.");
   if (standard !== "hyperlane") throw new RangeError("Only Hyperlane's jobs can get the relayer's gas: leave out `relayerGas`.");
-  if (!strict) throw new RangeError("Only a strict mailbox can give the relayer's gas: add `strict: true`.");
+  if (!strict) throw new RangeError("Only a strict mailbox can give the relayer's gas: leave out `strict: false`.");
 }
 
 function checkGas(standard, strict, gas) {
   if (standard !== "erc7786") throw new RangeError(`A ${standard} message names its own gas: leave out the adapter's gas.`);
-  if (!strict) throw new RangeError("Only a strict gateway lets you choose the gas of jobs: add `strict: true`.");
+  if (!strict) throw new RangeError("Only a strict gateway lets you choose the gas of jobs: leave out `strict: false`.");
   if (!(Number.isInteger(gas) || typeof gas === "bigint") || gas < 1 || gas > JOB_GAS_MAX) {
     throw new RangeError(`The gas of jobs must be a whole number from 1 to ${JOB_GAS_MAX}: correct it.`);
   }
@@ -78,7 +78,7 @@ function copiesOf(standard, strict, contracts) {
       const remedy = satellites.length ? `choose one of ${satellites.map(roleOf).join(", ")}` : "leave it out";
       throw new RangeError(printable(`The ${standard} adapter has no contract with the role "${role}": ${remedy}.`));
     }
-    if (!strict) throw new RangeError(`Only a strict adapter has the contract ${role}: add \`strict: true\`.`);
+    if (!strict) throw new RangeError(`Only a strict adapter has the contract ${role}: leave out \`strict: false\`.`);
     const addresses = [value].flat();
     if (addresses.length > COPIES_MAX) throw new RangeError(`${role} must be an address, or an array of up to ${COPIES_MAX}: correct it.`);
     return addresses.map((address) => ({ address: checkedAddress(address), artifact }));

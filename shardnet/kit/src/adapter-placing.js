@@ -19,7 +19,7 @@ export const codeAt = (client, address) => rpc(client, "eth_getCode", address, "
 export function checkKind({ standard, strict, relayerGas, address }, code) {
   let problem;
   if (code === adapterArtifact(standard, !strict).deployedBytecode) {
-    problem = strict ? "is not strict: leave out `strict`" : "is strict: add `strict: true`";
+    problem = strict ? "is not strict: add `strict: false`" : "is strict: leave out `strict: false`";
   } else if (standard === "hyperlane" && code === adapterArtifact(standard, true, !relayerGas).deployedBytecode) {
     problem = relayerGas ? "lacks the relayer's gas: leave out `relayerGas`" : "gives the relayer's gas: set `strict` and `relayerGas`";
   }

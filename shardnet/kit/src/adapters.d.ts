@@ -24,9 +24,9 @@ export interface AdapterOptions {
   address?: Address;
   /** The endpoint id or domain of each shard, as an application has hard-coded them. This needs `shardnet dev`. */
   ids?: readonly number[];
-  /** Choose the adapter that behaves as the published contracts do. A network can have both kinds. The default is false. */
+  /** Pass false for the basic adapter, which also accepts unpaid and wrongly configured messages. The default is true. */
   strict?: boolean;
-  /** With `strict`, choose a further mailbox, whose jobs get the gas that Hyperlane's relayer would give. The default is false. */
+  /** Choose a further strict mailbox, whose jobs get the gas that Hyperlane's relayer would give. The default is false. */
   relayerGas?: boolean;
   /** The gas of a strict ERC-7786 gateway's jobs from now on. This needs `shardnet dev`. */
   gas?: bigint | number;

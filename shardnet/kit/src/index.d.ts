@@ -85,7 +85,7 @@ export interface StartOptions {
   shards?: number;
   /** The chains that shards start from, each as `[SHARD=]URL[@BLOCK]`. With a block, their state is cached on disk. */
   fork?: string | readonly string[];
-  /** The adapters to start with, each as `STANDARD[@ADDRESS][=ID,ID][:OPTION]`, such as `"layerzero=30101,30110:strict"`. */
+  /** The adapters to start with, each as `STANDARD[@ADDRESS][=ID,ID][:OPTION]`, such as `"layerzero=30101,30110"`. */
   adapters?: string | readonly string[];
   /** Further options of `shardnet dev`, such as `["--no-settle"]`. */
   args?: readonly string[];

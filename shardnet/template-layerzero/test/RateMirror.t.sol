@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-import {PendingJob, StrictAdapterTest, cheats} from "shardnet-kit/contracts/testing/StrictAdapterTest.sol";
+import {AdapterTest, PendingJob, cheats} from "shardnet-kit/contracts/testing/AdapterTest.sol";
 import {RateMirror} from "../src/RateMirror.sol";
 
-contract RateMirrorTest is StrictAdapterTest {
+contract RateMirrorTest is AdapterTest {
     RateMirror mirror;
     uint32[2] eids;
 
     function setUp() public {
         startShards(2);
-        address endpoint = deployStrictAdapter("layerzero");
+        address endpoint = deployAdapter("layerzero");
         eids = [idOf(endpoint, 0), idOf(endpoint, 1)];
         mirror = RateMirror(deployEverywhere(bytes.concat(type(RateMirror).creationCode, abi.encode(endpoint, this))));
         bytes32 peer = bytes32(uint256(uint160(address(mirror))));

@@ -3,9 +3,9 @@ import { after, afterEach, beforeEach, test } from "node:test";
 import { readArtifact, startNetwork } from "shardnet-kit";
 import { pad } from "viem";
 
-const network = await startNetwork({ shards: 2, adapters: ["layerzero:strict"] });
+const network = await startNetwork({ shards: 2, adapters: ["layerzero"] });
 after(() => network.stop());
-const endpoint = await network.adapter("layerzero", { strict: true });
+const endpoint = await network.adapter("layerzero");
 const eids = endpoint.ids;
 const artifact = readArtifact("out/RateMirror.sol/RateMirror.json");
 const mirror = await network.deployEverywhere(artifact, { args: [endpoint.address, network.accounts[0].address] });
