@@ -16,8 +16,9 @@ pytestmark = pytest.mark.e2e
 @pytest.mark.parametrize("strict", [False, True], ids=["basic", "strict"])
 def test_an_oft_goes_there_and_back_while_a_node_is_killed(tmp_path, strict):
     project = built_project()
+    kind = "--strict" if strict else "--no-strict"
     with running(tmp_path / "network", make_options(shards=3)) as cluster:
-        deployed = cluster.command("adapter", "layerzero", *["--strict"] * strict, "--json", "--timeout", str(HANG_TIMEOUT_SECONDS))
+        deployed = cluster.command("adapter", "layerzero", kind, "--json", "--timeout", str(HANG_TIMEOUT_SECONDS))
         assert deployed.returncode == 0, deployed.stderr
         with connect(cluster.options.url(0, 0), project) as network:
             network.adapter = partial(network.adapter, strict=strict)
@@ -46,7 +47,7 @@ def test_an_oft_goes_there_and_back_while_a_node_is_killed(tmp_path, strict):
 def test_a_network_gives_jobs_the_relayers_gas(tmp_path):
     project = built_project()
     with running(tmp_path / "network", make_options(nodes=1, shards=2)) as cluster, connect(cluster.options.url(0, 0), project) as network:
-        mailbox = network.adapter("hyperlane", strict=True, relayer_gas=True)
+        mailbox = network.adapter("hyperlane", relayer_gas=True)
         recorder = network.deploy("Recorder", shard=1)
         messages = [(b"underpaid", 1_000), (b"\xff" * 1_200, 120_000), (b"fits", 270_000), (b"large", 400_000)]
         sent = [send(mailbox, 0, 1, recorder.address, payload, gas) for payload, gas in messages]

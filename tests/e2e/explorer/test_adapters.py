@@ -41,7 +41,7 @@ def dev() -> Iterator[Dev]:
 def connected(dev: Dev) -> Iterator[Network]:
     with connect(dev.description["url"], dev.folder) as network:
         for standard in STANDARDS:
-            network.adapter(standard)
+            network.adapter(standard, strict=False)
             network.adapter(standard, strict=True)
         yield network
 

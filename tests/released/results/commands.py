@@ -72,7 +72,7 @@ def _retry_job(session: Session) -> None:
     adapter = session.show("adapter", "hyperlane")
     recipient = session.deploy(reverting("closed")[2:], shard=1)
     dispatch = calldata("dispatch(uint32,bytes32,bytes)", adapter["ids"][1], bytes.fromhex(recipient[2:].zfill(64)), b"hello")
-    session.wait_until_final(session.send(to=adapter["address"], data=dispatch)["transactionHash"])
+    session.wait_until_final(session.send(to=adapter["address"], data=dispatch, value=10**16)["transactionHash"])
     session.show("jobs")
     session.show("jobs, retried in vain", "--retry", code=1)
     session.call("dev_setCode", recipient, "0x00", shard=1)

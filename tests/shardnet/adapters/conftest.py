@@ -5,7 +5,7 @@ from tests.shardnet.adapters.support import adapter_network
 
 @pytest.fixture(scope="package")
 def shared_network():
-    with adapter_network() as network:
+    with adapter_network(is_strict=False) as network:
         yield network
 
 

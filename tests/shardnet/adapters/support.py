@@ -139,10 +139,9 @@ def oft_round_trip(network: Network, after_first_send=lambda: None) -> None:
 
 
 @contextmanager
-def adapter_network(*options: str, is_strict: bool = False) -> Iterator[Network]:
-    """Yield three shards with an adapter for each standard. If those are strict, `adapter` returns strict ones by default."""
-    adapters = [f"{each}:strict" if is_strict else each for each in STANDARDS]
+def adapter_network(*options: str, is_strict: bool) -> Iterator[Network]:
+    """Yield three shards with an adapter for each standard. Unless told otherwise, `adapter` returns one of that kind."""
+    adapters = [each if is_strict else f"{each}:no-strict" for each in STANDARDS]
     with start_network(shards=3, args=["--quiet", *options], folder=built_project(), adapters=adapters) as network:
-        if is_strict:
-            network.adapter = partial(network.adapter, strict=True)
+        network.adapter = partial(network.adapter, strict=is_strict)
         yield network

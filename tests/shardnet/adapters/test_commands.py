@@ -21,11 +21,11 @@ def jobs(network, *arguments):
 def test_adapter_prints_its_address_and_ids_and_refills_the_pools(network):
     endpoint = network.adapter("layerzero")
     network.shards[1].rpc("anvil_setBalance", endpoint.address, hex(COIN))
-    done = run_command("adapter", "layerzero", "--rpc", network.url)
+    done = run_command("adapter", "layerzero", "--no-strict", "--rpc", network.url)
     assert done.stdout.count("added 99 coins to the pool on shard 1") == done.stdout.count("added") == 1
-    assert done.stdout.endswith(f"the layerzero adapter is at {endpoint.address}, and the shards have the endpoint ids 1, 2, 3\n")
-    assert run_command("adapter", "layerzero", "-q", "--rpc", network.url).stdout == f"{endpoint.address}\n"
-    refused = run_command("adapter", "layerzero", "--pool", "1000000000", "--rpc", network.url)
+    assert done.stdout.endswith(f"the basic layerzero adapter is at {endpoint.address}, and the shards have the endpoint ids 1, 2, 3\n")
+    assert run_command("adapter", "layerzero", "--no-strict", "-q", "--rpc", network.url).stdout == f"{endpoint.address}\n"
+    refused = run_command("adapter", "layerzero", "--no-strict", "--pool", "1000000000", "--rpc", network.url)
     assert (refused.returncode, "choose a smaller pool" in refused.stderr) == (1, True)
 
 

@@ -84,7 +84,8 @@ def test_a_test_places_an_adapter_at_a_hard_coded_address_with_hard_coded_ids(ne
 def test_placed_adapters_survive_a_reset_and_waiting_jobs_a_restart(tmp_path):
     arguments = {"shards": 2, "args": ["--quiet", "--no-settle", "--state", str(tmp_path / "state")], "folder": built_project()}
     with start_network(adapters=f"layerzero@{ENDPOINT}=30101,30110", **arguments) as network:
-        assert network._process.ready["adapters"] == [{"standard": "layerzero", "address": ENDPOINT, "ids": [30101, 30110]}]
+        (placed,) = network._process.ready["adapters"]
+        assert (placed["standard"], placed["address"], placed["ids"], placed["strict"]) == ("layerzero", ENDPOINT, [30101, 30110], True)
         network.shards[0].rpc("dev_reset")
         network.shards[1].rpc("anvil_setBalance", ENDPOINT, "0x0")
         assert (

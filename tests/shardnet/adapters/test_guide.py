@@ -20,7 +20,7 @@ abstract contract Script { Vm constant vm = Vm(address(uint160(uint256(keccak256
 """
 """The imports that the guide leaves out, with the part of forge-std that the script uses."""
 VIEM_HEADER = """import { startNetwork } from "./lib/shardnet-kit/src/index.js";
-const network = await startNetwork({ adapters: "layerzero@0x1a44076050125825900e736c501f859c50fE728c:strict" });
+const network = await startNetwork({ adapters: "layerzero@0x1a44076050125825900e736c501f859c50fE728c" });
 """
 
 

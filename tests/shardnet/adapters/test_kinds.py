@@ -108,7 +108,7 @@ def test_with_more_gas_the_search_finds_the_bug_of_a_heavy_recipient(network):
 
 @pytest.mark.release
 def test_dev_places_strict_adapters_again_after_a_reset_and_the_command_finds_them():
-    adapters = [f"layerzero@{FIRST}=30101,30110:strict:executor={SECOND}", "erc7786:strict:gas=900000"]
+    adapters = [f"layerzero@{FIRST}=30101,30110:executor={SECOND}", "erc7786:gas=900000"]
     with start_network(args=["--quiet"], adapters=adapters) as network:
         network.shards[0].rpc("dev_reset")
         assert network.adapter("erc7786", strict=True).on[1].read.jobGas() == 900_000
@@ -116,10 +116,10 @@ def test_dev_places_strict_adapters_again_after_a_reset_and_the_command_finds_th
         assert state_of(network.shards[1], SECOND) == state_of(network.shards[1], contracts["executor"])
         expected = {"standard": "layerzero", "address": FIRST, "ids": [30101, 30110], "strict": True, "contracts": contracts}
         assert network._process.ready["adapters"][0] == expected
-        lines = run_command("adapter", "layerzero", "--strict", "--rpc", network.url).stdout.splitlines()
+        lines = run_command("adapter", "layerzero", "--rpc", network.url).stdout.splitlines()
         assert lines == [
             f"the strict layerzero adapter is at {FIRST}, and the shards have the endpoint ids 30101, 30110",
             *(f"  its {role} is at {address}" for role, address in contracts.items()),
         ]
-        basic = json.loads(run_command("adapter", "layerzero", "--json", "--rpc", network.url).stdout.splitlines()[-1])
+        basic = json.loads(run_command("adapter", "layerzero", "--no-strict", "--json", "--rpc", network.url).stdout.splitlines()[-1])
         assert (basic["ids"], "strict" in basic) == ([1, 2], False)

@@ -46,7 +46,7 @@ def test_the_limit_of_gas_stays(network, mailbox):
 
 def test_the_command_deploys_a_mailbox_that_is_never_mistaken_for_another(network):
     exact = network.adapter("hyperlane", strict=True)
-    output = run_command("adapter", "hyperlane", "--strict", "--relayer-gas", "--json", "--rpc", network.url).stdout
+    output = run_command("adapter", "hyperlane", "--relayer-gas", "--json", "--rpc", network.url).stdout
     done = json.loads(output.splitlines()[-1])
     assert done["relayer_gas"]
     assert network.adapter("hyperlane", strict=True, relayer_gas=True).address == done["address"] != exact.address
@@ -77,4 +77,4 @@ def test_commands_name_the_option_only_for_a_mailbox_without_it(network, mailbox
         for arguments in (["jobs"], ["trace", sent.hash]):
             output = run_command(*arguments, "--rpc", network.url).stdout
             assert "JobOutOfGas(" in output
-            assert ("adapter hyperlane --strict --relayer-gas" in output) != adapter.relayer_gas
+            assert ("adapter hyperlane --relayer-gas" in output) != adapter.relayer_gas

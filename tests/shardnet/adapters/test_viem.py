@@ -38,7 +38,7 @@ def assert_passes(project: Path, name: str, count: int, *options: str, **variabl
 
 
 def test_adapters_are_deployed_and_placed(project):
-    assert_passes(project, "setup", 4)
+    assert_passes(project, "setup", 5)
 
 
 @pytest.mark.release

@@ -49,7 +49,7 @@ contract StandardsTest is Support {
     }
 
     function test_anOldRateWinsInReverseOrderAtAHardCodedEndpoint() external {
-        endpoint = deployAdapter("layerzero", HARD_CODED, ids(30_101, 30_110, 30_184));
+        endpoint = deployBasicAdapter("layerzero", HARD_CODED, ids(30_101, 30_110, 30_184));
         RateMirror mirror = RateMirror(wired(bytes.concat(type(RateMirror).creationCode, abi.encode(HARD_CODED, this, false))));
         holdJobs();
         cheats.startPrank(address(this));
@@ -63,7 +63,7 @@ contract StandardsTest is Support {
     }
 
     function test_aRetriedHyperlaneJobSendsAMessage() external {
-        ISender mailbox = ISender(deployAdapter("hyperlane", ids(1, 10, 8453)));
+        ISender mailbox = ISender(deployBasicAdapter("hyperlane", ids(1, 10, 8453)));
         allowFailedJobs(true);
         setMode(Recorder.Mode.Revert);
         mailbox.dispatch(10, padded(address(recorder)), "a");
@@ -75,8 +75,14 @@ contract StandardsTest is Support {
         cheats.assertEq(count("a"), 1);
     }
 
+    function test_theDefaultMailboxRejectsAnUnpaidMessage() external {
+        ISender mailbox = ISender(deployAdapter("hyperlane", ids(1, 10, 8453)));
+        cheats.expectRevert(bytes("IGP: insufficient interchain gas payment"));
+        mailbox.dispatch(10, padded(address(recorder)), "a");
+    }
+
     function test_erc7786CarriesCoins() external {
-        address gateway = deployAdapter("erc7786");
+        address gateway = deployBasicAdapter("erc7786");
         bytes memory to = abi.encodePacked(hex"00010000_03", uint24(idOf(gateway, 1)), hex"14", recorder);
         ISender(gateway).sendMessage{value: 5}(to, "a", new bytes[](0));
         assertJob(relay(), "");
@@ -89,7 +95,7 @@ contract StandardsTest is Support {
         selectShard(2);
         string[3] memory standards = ["layerzero", "hyperlane", "erc7786"];
         for (uint256 i; i < standards.length; i++) {
-            IAdapter adapter = IAdapter(deployAdapter(standards[i]));
+            IAdapter adapter = IAdapter(deployBasicAdapter(standards[i]));
             console.log(standards[i], address(adapter));
             console.logBytes32(address(adapter).codehash);
             cheats.assertEq(adapter.pool(), 100 ether);
@@ -97,19 +103,19 @@ contract StandardsTest is Support {
         cheats.assertEq(block.chainid, 735_702);
     }
 
-    function test_misuse_unknownStandard() external { deployAdapter("ccip"); }
-    function test_misuse_reservedAddress() external { deployAdapter("layerzero", address(0)); }
-    function test_misuse_otherStandard() external { deployAdapter("hyperlane", endpoint); }
-    function test_misuse_otherIds() external { deployAdapter("layerzero", ids(4, 5, 6)); }
-    function test_misuse_noIds() external { deployAdapter("hyperlane", new uint32[](0)); }
-    function test_misuse_equalIds() external { deployAdapter("hyperlane", ids(4, 5, 4)); }
-    function test_misuse_zeroId() external { deployAdapter("hyperlane", ids(4, 0, 6)); }
-    function test_misuse_chainIds() external { deployAdapter("erc7786", ids(4, 5, 6)); }
+    function test_misuse_unknownStandard() external { deployBasicAdapter("ccip"); }
+    function test_misuse_reservedAddress() external { deployBasicAdapter("layerzero", address(0)); }
+    function test_misuse_otherStandard() external { deployBasicAdapter("hyperlane", endpoint); }
+    function test_misuse_otherIds() external { deployBasicAdapter("layerzero", ids(4, 5, 6)); }
+    function test_misuse_noIds() external { deployBasicAdapter("hyperlane", new uint32[](0)); }
+    function test_misuse_equalIds() external { deployBasicAdapter("hyperlane", ids(4, 5, 4)); }
+    function test_misuse_zeroId() external { deployBasicAdapter("hyperlane", ids(4, 0, 6)); }
+    function test_misuse_chainIds() external { deployBasicAdapter("erc7786", ids(4, 5, 6)); }
 
     function test_misuse_usedAccount() external {
         selectShard(2);
         cheats.setNonce(BOB, 1);
         selectShard(0);
-        deployAdapter("hyperlane", BOB);
+        deployBasicAdapter("hyperlane", BOB);
     }
 }

@@ -6,7 +6,7 @@ import {AdapterTest, Delivery, MessageKind, cheats} from "shardnet-kit/contracts
 import {Genesis} from "shardnet-kit/contracts/testing/Genesis.sol";
 import {Recorder} from "../src/Recorder.sol";
 
-/// A LayerZero endpoint on three shards, and a Recorder on each.
+/// A basic LayerZero endpoint on three shards, and a Recorder on each.
 abstract contract Support is AdapterTest {
     address constant BOB = address(0xb0b0b0);
     bytes constant ORDERED = hex"01000104";
@@ -15,7 +15,7 @@ abstract contract Support is AdapterTest {
 
     function setUp() external {
         startShards(3, rules());
-        endpoint = deployAdapter("layerzero");
+        endpoint = deployBasicAdapter("layerzero");
         recorder = Recorder(deployEverywhere(type(Recorder).creationCode));
     }
 

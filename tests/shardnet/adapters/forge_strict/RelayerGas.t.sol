@@ -40,7 +40,7 @@ contract GasTest is RelayerGasTest {
     }
 
     function test_withoutTheOption() external {
-        deliver(deployStrictAdapter("hyperlane"), 245_000);
+        deliver(deployAdapter("hyperlane"), 245_000);
     }
 
     function test_hardCoded() external {

@@ -59,7 +59,7 @@ contract StrictTest is StrictAdapterTest {
     }
 
     function test_layerZeroWithAHardCodedLibraryAndADrop() external {
-        ILayerZeroEndpointV2 endpoint = ILayerZeroEndpointV2(deployStrictAdapter("layerzero", HARD_CODED, ids(30_101, 30_110)));
+        ILayerZeroEndpointV2 endpoint = ILayerZeroEndpointV2(deployAdapter("layerzero", HARD_CODED, ids(30_101, 30_110)));
         for (uint256 i; i < 2; i++) placeAdapterContract(HARD_CODED, "send_library", LIBRARY);
         cheats.assertEq(endpoint.defaultSendLibrary(30_110), adapterContract(HARD_CODED, "send_library"));
         selectShard(1);
@@ -73,7 +73,7 @@ contract StrictTest is StrictAdapterTest {
     }
 
     function test_hyperlaneWantsItsFeeAndHoldsJobs() external {
-        ISender mailbox = ISender(deployStrictAdapter("hyperlane", ids(1, 10)));
+        ISender mailbox = ISender(deployAdapter("hyperlane", ids(1, 10)));
         cheats.assertEq(mailbox.defaultIsm(), adapterContract(address(mailbox), "security_module"));
         cheats.expectRevert();
         mailbox.dispatch(10, recipient, "a");
@@ -85,7 +85,7 @@ contract StrictTest is StrictAdapterTest {
     }
 
     function test_erc7786GivesTheChosenGas() external {
-        address gateway = deployStrictAdapter("erc7786", HARD_CODED);
+        address gateway = deployAdapter("erc7786", HARD_CODED);
         bytes memory to = abi.encodePacked(hex"00010000_03", uint24(idOf(gateway, 1)), hex"14", receiver);
         allowFailedJobs(true);
         ISender(gateway).sendMessage(to, "a", new bytes[](0));
@@ -98,14 +98,14 @@ contract StrictTest is StrictAdapterTest {
 
     function testFuzz_aFailedMessageArrivesAfterResendJob(uint8 standard, bool isSkip) external {
         if (standard % 3 == 0) {
-            ILayerZeroEndpointV2 endpoint = ILayerZeroEndpointV2(deployStrictAdapter("layerzero", ids(30_101, 30_110)));
+            ILayerZeroEndpointV2 endpoint = ILayerZeroEndpointV2(deployAdapter("layerzero", ids(30_101, 30_110)));
             MessagingParams memory params = MessagingParams(30_110, recipient, "a", abi.encodePacked(hex"0003_01001101", uint128(200_000)), false);
             endpoint.send{value: endpoint.quote(params, address(this)).nativeFee}(params, BOB);
         } else if (standard % 3 == 1) {
-            ISender mailbox = ISender(deployStrictAdapter("hyperlane", ids(1, 10)));
+            ISender mailbox = ISender(deployAdapter("hyperlane", ids(1, 10)));
             mailbox.dispatch{value: mailbox.quoteDispatch(10, recipient, "a")}(10, recipient, "a");
         } else {
-            address gateway = deployStrictAdapter("erc7786");
+            address gateway = deployAdapter("erc7786");
             setJobGas(gateway, 2_000_000);
             ISender(gateway).sendMessage(abi.encodePacked(hex"00010000_03", uint24(735_701), hex"14", receiver), "a", new bytes[](0));
         }
@@ -119,7 +119,7 @@ contract StrictTest is StrictAdapterTest {
 
     function test_aBasicAdaptersCodeCostsTheTestNoGas() external {
         uint256 before = gasleft();
-        deployAdapter("layerzero", HARD_CODED);
+        deployBasicAdapter("layerzero", HARD_CODED);
         cheats.assertLt(before - gasleft(), 7000);
     }
 
@@ -132,7 +132,7 @@ contract StrictTest is StrictAdapterTest {
     function test_defaultAddresses() external {
         string[3] memory standards = ["layerzero", "hyperlane", "erc7786"];
         for (uint256 i; i < standards.length; i++) {
-            address adapter = deployStrictAdapter(standards[i]);
+            address adapter = deployAdapter(standards[i]);
             cheats.assertEq(deployStrictAdapter(standards[i]), adapter);
             cheats.assertEq(IAdapter(adapter).pool(), 100 ether);
             console.log(adapter);
@@ -141,19 +141,19 @@ contract StrictTest is StrictAdapterTest {
         cheats.assertEq(block.chainid, 735_700);
     }
 
-    function test_misuse_unknownStandard() external { deployStrictAdapter("ccip"); }
-    function test_misuse_basicAdapter() external { deployStrictAdapter("erc7786", deployAdapter("erc7786")); }
-    function test_misuse_strictAdapter() external { deployAdapter("erc7786", deployStrictAdapter("erc7786")); }
-    function test_misuse_otherIds() external { deployStrictAdapter("hyperlane", deployStrictAdapter("hyperlane"), ids(1, 10)); }
-    function test_misuse_zeroGas() external { setJobGas(deployStrictAdapter("erc7786"), 0); }
-    function test_misuse_tooMuchGas() external { setJobGas(deployStrictAdapter("erc7786"), 10_000_001); }
-    function test_misuse_gasOfMailbox() external { setJobGas(deployStrictAdapter("hyperlane"), 1); }
-    function test_misuse_unknownRole() external { adapterContract(deployStrictAdapter("hyperlane"), "hook"); }
-    function test_misuse_roleOfBasicAdapter() external { adapterContract(deployAdapter("hyperlane"), "gas_paymaster"); }
-    function test_misuse_reservedAddress() external { placeAdapterContract(deployStrictAdapter("hyperlane"), "gas_paymaster", address(1)); }
+    function test_misuse_unknownStandard() external { deployAdapter("ccip"); }
+    function test_misuse_basicAdapter() external { deployAdapter("erc7786", deployBasicAdapter("erc7786")); }
+    function test_misuse_strictAdapter() external { deployBasicAdapter("erc7786", deployAdapter("erc7786")); }
+    function test_misuse_otherIds() external { deployAdapter("hyperlane", deployAdapter("hyperlane"), ids(1, 10)); }
+    function test_misuse_zeroGas() external { setJobGas(deployAdapter("erc7786"), 0); }
+    function test_misuse_tooMuchGas() external { setJobGas(deployAdapter("erc7786"), 10_000_001); }
+    function test_misuse_gasOfMailbox() external { setJobGas(deployAdapter("hyperlane"), 1); }
+    function test_misuse_unknownRole() external { adapterContract(deployAdapter("hyperlane"), "hook"); }
+    function test_misuse_roleOfBasicAdapter() external { adapterContract(deployBasicAdapter("hyperlane"), "gas_paymaster"); }
+    function test_misuse_reservedAddress() external { placeAdapterContract(deployAdapter("hyperlane"), "gas_paymaster", address(1)); }
 
     function test_misuse_twoRoles() external {
-        address mailbox = deployStrictAdapter("hyperlane");
+        address mailbox = deployAdapter("hyperlane");
         placeAdapterContract(mailbox, "gas_paymaster", LIBRARY);
         placeAdapterContract(mailbox, "security_module", LIBRARY);
     }

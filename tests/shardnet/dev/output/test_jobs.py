@@ -51,4 +51,4 @@ def test_a_job_out_of_gas_names_the_relayers_gas_if_its_mailbox_lacks_it(name: s
     data = encode(["bytes"], [keccak256(b"JobOutOfGas(uint256)")[:4] + (7).to_bytes(32)])
     text = format_record(Record(sender=bytes(20), to=bytes(20), code=code, jobs=[JobLog(JOB_FAILED, b"\1", data, code)]), Abis)
     assert "  failed: job 0x01: JobOutOfGas(7)" in text.splitlines()
-    assert ("--adapter hyperlane:strict:relayer-gas" in text) == has_hint
+    assert ("--adapter hyperlane:relayer-gas" in text) == has_hint

@@ -69,8 +69,8 @@ def deploy_published(network: Network) -> None:
 
 def place_adapter(network: Network, *, is_strict: bool) -> None:
     _unlock(network, OPERATOR)
-    options = {"strict": True, "contracts": {"verifier": [SECOND_VERIFIER]}} if is_strict else {}
-    network.adapter("layerzero", address=ENDPOINT, ids=EIDS, **options)
+    options = {"contracts": {"verifier": [SECOND_VERIFIER]}} if is_strict else {}
+    network.adapter("layerzero", address=ENDPOINT, ids=EIDS, strict=is_strict, **options)
     network.hold_jobs()
     _deploy_probes(network)
 

@@ -5,8 +5,8 @@ import { holdJobs, jobs, runJob } from "shardnet-kit/actions";
 import { concat, createWalletClient, encodeFunctionData, http, zeroHash } from "viem";
 import { COIN, MODES, STANDARDS, built, count, lzOptions, send, sharedNetwork, skipNextDelivery, wiredOapp } from "./support.js";
 
-const net = await sharedNetwork({ adapters: STANDARDS });
-const [endpoint, mailbox, gateway] = await Promise.all(STANDARDS.map((standard) => net.adapter(standard)));
+const net = await sharedNetwork({ adapters: STANDARDS.map((standard) => `${standard}:no-strict`) });
+const [endpoint, mailbox, gateway] = await Promise.all(STANDARDS.map((standard) => net.adapter(standard, { strict: false })));
 const recorder = await net.deploy(built("Recorder"), { shard: 1 });
 const outcomes = async (hash) => (await net.waitForMessages(hash)).map(({ kind, success, reason }) => [kind, success, reason]);
 const DONE = ["job", true, null];

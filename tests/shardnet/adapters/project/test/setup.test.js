@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNetwork } from "shardnet-kit";
-import { getContractAddress } from "viem";
+import { getContractAddress, pad } from "viem";
 import { COIN, built, interoperable, send, sharedNetwork } from "./support.js";
 
 const MAINNET_ENDPOINT = "0x1a44076050125825900e736c501f859c50fE728c";
@@ -33,6 +33,13 @@ test("places an adapter at a hard-coded address with ids", async () => {
   await assertDelivers(await net.adapter("hyperlane", { ids: [1, 42161] }));
   assert.equal((await net.adapter("layerzero")).address, MAINNET_ENDPOINT);
   await assert.rejects(net.adapter("layerzero", { address: MAINNET_ENDPOINT, ids: [1, 2] }), /has other endpoint ids/);
+});
+
+test("the default mailbox rejects an unpaid message, and the basic one accepts it", async () => {
+  const dispatch = (mailbox) => mailbox.on[0].write.dispatch([mailbox.ids[1], pad(recorder.address), "0x"]);
+  await assert.rejects(dispatch(await net.adapter("hyperlane", { address: MAINNET_ENDPOINT })), /insufficient interchain gas payment/);
+  const sent = await dispatch(await net.adapter("hyperlane", { ids: [1, 10], strict: false }));
+  assert.deepEqual((await net.waitForMessages(sent)).map(({ kind }) => kind), ["job"]);
 });
 
 test("rejects a wrong placement, and changes nothing", async () => {

@@ -55,9 +55,9 @@ export async function skipNextDelivery(net) {
   await net.failMessage(0, 1, "skip");
 }
 
-/** Deploy an OApp of account 0 on both shards, and make its instances peers. */
+/** Deploy an OApp of account 0 on the basic endpoint of both shards, and make its instances peers. */
 export async function wiredOapp(net, artifact, ...args) {
-  const endpoint = await net.adapter("layerzero");
+  const endpoint = await net.adapter("layerzero", { strict: false });
   const app = await net.deployEverywhere(artifact, { args: [endpoint.address, net.accounts[0].address, ...args] });
   for (const [shard, here] of app.on.entries()) await here.write.setPeer([endpoint.ids[1 - shard], pad(app.address)]);
   return app;
