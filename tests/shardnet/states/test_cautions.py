@@ -78,7 +78,7 @@ def test_a_message_that_nothing_relays_gets_a_caution(probes, capsys, is_hyperla
 def test_a_failed_assert_is_a_caution_whose_replay_repeats_it(probes, place):
     actions = {"call": probes.asks("assertClosed()")}
     if place == "job":
-        actions["job"] = partial(send, probes.network.adapter("hyperlane"), 0, 1, probes.there.address, b"")
+        actions["job"] = partial(send, probes.network.adapter("hyperlane", strict=False), 0, 1, probes.there.address, b"")
     action = actions.get(place, probes.there.write.assertClosed)
     scenario = users(alice=[probes.closes if place == "recovery" else action], bob=[probes.opens])
     options = {"recover": users(all=[action])["all"]} if place == "recovery" else {}

@@ -5,10 +5,10 @@ import { OrderFailed } from "shardnet-kit";
 import { pad, zeroAddress } from "viem";
 import { COIN, MODES, built, count, enroll, hyperlaneRouter, lzOptions, send, sendOft, sharedNetwork, wiredOapp } from "./support.js";
 
-const net = await sharedNetwork({ adapters: ["layerzero", "hyperlane"] });
+const net = await sharedNetwork({ adapters: ["layerzero:no-strict", "hyperlane:no-strict"] });
 const [alice, bob] = net.accounts;
-const endpoint = await net.adapter("layerzero");
-const mailbox = await net.adapter("hyperlane");
+const endpoint = await net.adapter("layerzero", { strict: false });
+const mailbox = await net.adapter("hyperlane", { strict: false });
 const recorder = await net.deploy(built("Recorder"), { shard: 1 });
 const mirror = await wiredOapp(net, built("Apps", "RateMirror"), false);
 
@@ -120,7 +120,7 @@ test("a job that never succeeds gets a caution", async () => {
 
 test("the jobs of an adapter that a step places are searched", async () => {
   async function run() {
-    const second = await net.adapter("hyperlane", { address: `0x${"12".repeat(20)}` });
+    const second = await net.adapter("hyperlane", { address: `0x${"12".repeat(20)}`, strict: false });
     for (const text of ["a", "b"]) await send(second, recorder.address, text);
   }
 
