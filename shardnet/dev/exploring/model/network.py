@@ -75,7 +75,9 @@ class ModelNetwork:
         self.genesis = origins[0].genesis
         self.controls = self
         self.impersonated = impersonated
-        self.shards = [ModelShard(origin, each, spots) for origin, each in zip(origins, observed, strict=True)]
+        self.shards = [
+            ModelShard(origin, each, spots, is_recorded=not advances_clock) for origin, each in zip(origins, observed, strict=True)
+        ]
         self._backends = [ShardBackend(self, shard) for shard in self.shards]
         self._first_clock = max(origin.next_block.timestamp for origin in origins)
         self.clock = self._first_clock
@@ -102,10 +104,8 @@ class ModelNetwork:
         self.clock = clock
         self.sent = []
         for shard, backend, version in zip(self.shards, self._backends, versions, strict=True):
-            shard.load(version)
+            shard.load(version, is_scheduling=is_scheduling)
             backend.watch = ReadWatch(shard)
-            if shard.ledger is not None:
-                shard.ledger.is_scheduling = is_scheduling
 
     def next_timestamp(self, shard: int) -> int:
         """Return the timestamp of a shard's next block. With an advancing clock, it is later than that of its parent, as in `dev`."""

@@ -12,15 +12,18 @@ import trio
 
 from node.executors.gate import CALL_DEADLINE_MS, Gate
 from node.executors.handlers import Handlers, add_reads
+from node.executors.requests import calls
 from node.executors.requests.base import Request
 from primitives.blocks import ExtraData, ShardBlock, ShardReference
 from primitives.errors import ControlReason, InvalidControl
+from primitives.evm.opcodes import Op
 from primitives.genesis import Genesis
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt
 from shard.database import Database
 from shard.edits import encode_edit
 from shard.engine.interface import TransactionOutcome
+from shard.engine.native.host import BlockRead
 from shard.engine.state.accounts import Accounts
 from shard.executor.blocks.records import ExecutedBlock, records_of
 from shard.executor.blocks.rules import child_header
@@ -39,7 +42,7 @@ from shardnet.dev.exploring.merging.jobs import JobChange, changes_between
 from shardnet.dev.exploring.merging.ledger import Digest, Ledger
 from shardnet.dev.exploring.merging.requests import note_edit
 from shardnet.dev.exploring.model.database import Branch, BranchingDatabase
-from shardnet.dev.exploring.model.engine import ModelEngine
+from shardnet.dev.exploring.model.executions import EXECUTION_BYTES, Execution, NewState, Recorder, RecordingEngine
 from shardnet.dev.exploring.model.keys import Observed
 
 Result = TypeVar("Result")
@@ -85,14 +88,21 @@ class Version:
 class ModelShard:
     """A shard whose `version` the caller may replace between two operations."""
 
-    def __init__(self, origin: Origin, observed: Observed, spots: BlindSpots) -> None:
+    def __init__(self, origin: Origin, observed: Observed, spots: BlindSpots, *, is_recorded: bool) -> None:
+        """`is_recorded` says whether to fill `executions`."""
         self.origin = origin
         self.observed = observed
         self._spots = spots
         self._database = BranchingDatabase(origin.database)
         parameters = origin.genesis.parameters
-        observer = partial(spots.readers.note_read, origin.number)
-        engine = ModelEngine(parameters, origin.number, StateReader(self._database), origin.height, observer)
+        self._is_recorded = is_recorded
+        self._recorder = Recorder()
+        self.executions: list[Execution] = []
+        self._executions_bytes = 0
+        self.height_max = origin.height
+        self._is_scheduling = False
+        engine = RecordingEngine(parameters, origin.number, StateReader(self._database), origin.height, self._note_read)
+        engine.recorder = self._recorder
         executor = ShardExecutor(self._database, origin.genesis, origin.number, engine, time.monotonic, counts_lazily=True)
         self._executor = executor
         self._engine = engine
@@ -117,7 +127,7 @@ class ModelShard:
 
     @property
     def size_bytes(self) -> int:
-        return self._database.nodes_bytes + self._versions_bytes
+        return self._database.nodes_bytes + self._versions_bytes + self._executions_bytes
 
     def accounts(self) -> Accounts:
         """Return the present state for reading."""
@@ -130,7 +140,11 @@ class ModelShard:
         self._engine.on_commit = partial(self._note_commit, ledger)
         self._advance(self.version, ledger.first(self.accounts()))
 
-    def load(self, version: Version) -> None:
+    def load(self, version: Version, *, is_scheduling: bool = False) -> None:
+        """Put the shard into a state. `is_scheduling` says that the search itself will list or run jobs."""
+        self._is_scheduling = is_scheduling
+        if self.ledger is not None:
+            self.ledger.is_scheduling = is_scheduling
         self.version = version
         self._loaded = version
         self.job_changes = []
@@ -149,7 +163,19 @@ class ModelShard:
         return self._versions[key]
 
     async def read(self, request: Request[Result]) -> Result:
-        return await self._run(partial(self._handlers.answer, request))
+        result = await self._run(partial(self._handlers.answer, request))
+        if isinstance(request, calls.Call | calls.EstimateGas):
+            execution = self._recorder.execution(partial(self._answer_at, self.version, request), result)
+            self._record(execution._replace(overrides_time=request.request.block.timestamp is not None))
+        return result
+
+    def repeat(self, execution: Execution, new_state: NewState) -> bool:
+        """Run an execution again on states from `new_state`, and return whether its result is the same. This blocks."""
+        self._recorder.new_state = new_state
+        try:
+            return execution.run() == execution.result
+        finally:
+            self._recorder.new_state = None
 
     def edit(self, operation: Operation) -> None:
         """Apply a developer's edit. Raise InvalidControl if the real chain would reject it."""
@@ -165,6 +191,9 @@ class ModelShard:
     async def mine(self, content: Content, timestamp: int) -> tuple[TransactionOutcome | None, list[CrossShardReceipt]]:
         """Append a block. Return the outcome of its content, and the messages that it has sent. Raise InvalidTransaction."""
         executed = await self._run(partial(self._execute, content, timestamp))
+        execution = self._recorder.execution(partial(self._root_after, self.version, content, timestamp), executed.header.state_root)
+        self._record(execution._replace(is_mined=True, returns_receipt=isinstance(content, tuple) and not self._is_scheduling))
+        self.height_max = max(self.height_max, executed.header.number)
         executor = self._executor
         block, transactions, outgoing, _ = records_of(executed, executor.shard, executor.parameters, execution_ms=0)
         executor.store.put_block(block, executed.body, transactions, outgoing, executed.result.writes)
@@ -182,6 +211,24 @@ class ModelShard:
         for transaction in transactions:
             self._spots.unrelayed.note_transaction(executor.shard, transaction.logs)
         return outcome, [each.decoded() for each in outgoing]
+
+    def _note_read(self, read: BlockRead) -> None:
+        self._recorder.reads_time |= read.opcode == Op.TIMESTAMP
+        self._spots.readers.note_read(self.origin.number, read)
+
+    def _record(self, execution: Execution) -> None:
+        if self._is_recorded:
+            self.executions.append(execution)
+            # The record keeps its version alive, even if that is only an intermediate state of a move.
+            self._executions_bytes += EXECUTION_BYTES + (0 if self.version is self._loaded else VERSION_BYTES)
+
+    def _answer_at(self, version: Version, request: Request[Result]) -> Result:
+        self.load(version)
+        return self._handlers.answer(request)
+
+    def _root_after(self, version: Version, content: Content, timestamp: int) -> bytes:
+        self.load(version)
+        return self._execute(content, timestamp).header.state_root
 
     def _advance(self, version: Version, digest: Digest | None) -> None:
         if digest is not None:
@@ -222,6 +269,7 @@ class ModelShard:
 
     async def _run(self, job: Callable[[], Result]) -> Result:
         """Run a job without effects on the event loop, or in a thread if it turns out to be slow."""
+        self._recorder.reset()
         try:
             return self._attempts.run(job)
         except GivenUp:
