@@ -13,7 +13,7 @@ from shardnet.dev.exploring.clock.words import DependsOnTime, Window, require
 from shardnet.dev.exploring.model.executions import Execution
 from shardnet.dev.exploring.model.shard import ModelShard
 
-_TRACING_METHODS = {"debug_traceCall", "debug_traceTransaction"}
+_SHOWING_TIME = {"eth_getBlockByNumber", "debug_traceCall", "debug_traceTransaction"}
 
 
 async def depends_on_time(shards: Sequence[ModelShard], methods: Collection[str]) -> bool:
@@ -23,7 +23,7 @@ async def depends_on_time(shards: Sequence[ModelShard], methods: Collection[str]
     """
     if not any(execution.reads_time for shard in shards for execution in shard.executions):
         return False
-    if "eth_getBlockByNumber" in methods or _TRACING_METHODS.intersection(methods):
+    if _SHOWING_TIME.intersection(methods):
         return True
     # No ordering has more blocks than this. A call in the pending block looks one block further.
     window = Window(sum(shard.height_max - shard.origin.height for shard in shards) + 1)
@@ -31,7 +31,7 @@ async def depends_on_time(shards: Sequence[ModelShard], methods: Collection[str]
         for shard in shards:
             trail = Trail(window)
             await _follow_all(shard, trail)
-            require(not (trail.stored and "eth_getStorageAt" in methods))
+            require(shard.read_slots.isdisjoint((word.address, word.slot) for word in trail.stored))
     except (DependsOnTime, Interrupted):
         return True
     return False

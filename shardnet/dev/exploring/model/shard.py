@@ -12,7 +12,7 @@ import trio
 
 from node.executors.gate import CALL_DEADLINE_MS, Gate
 from node.executors.handlers import Handlers, add_reads
-from node.executors.requests import calls
+from node.executors.requests import calls, reads
 from node.executors.requests.base import Request
 from primitives.blocks import ExtraData, ShardBlock, ShardReference
 from primitives.errors import ControlReason, InvalidControl
@@ -99,6 +99,8 @@ class ModelShard:
         self._recorder = Recorder()
         self.executions: list[Execution] = []
         self._executions_bytes = 0
+        self.read_slots: set[tuple[bytes, int]] = set()
+        """The account and slot of each storage word that a step or check has read directly."""
         self.height_max = origin.height
         self._is_scheduling = False
         engine = RecordingEngine(parameters, origin.number, StateReader(self._database), origin.height, self._note_read)
@@ -167,6 +169,8 @@ class ModelShard:
         if isinstance(request, calls.Call | calls.EstimateGas):
             execution = self._recorder.execution(partial(self._answer_at, self.version, request), result)
             self._record(execution._replace(overrides_time=request.request.block.timestamp is not None))
+        elif isinstance(request, reads.Storage):
+            self.read_slots.add((request.address, small(request.slot)))
         return result
 
     def repeat(self, execution: Execution, new_state: NewState) -> bool:
