@@ -10,7 +10,6 @@ from eth.vm.stack import to_int
 
 from primitives.evm.opcodes import Op
 from primitives.forks import FORKS
-from shard.contracts import SYSTEM_ADDRESS
 from shard.engine.fast.state import FastState
 from shard.engine.interface import Meter
 from shard.engine.native.host import Result
@@ -57,15 +56,15 @@ class FollowingState(FastState):
         self._words: dict[StoredWord, int] = {}
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result | None:
-        return super().run_natively(message, context, is_mandatory, tracer) if message.sender == SYSTEM_ADDRESS else None
+        return None
 
     def use_meter(self, meter: Meter | None) -> None:
         super().use_meter(None)
-        self.computation_class = _Frame
+        self.computation_class = cast(Any, _Frame)
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
         super().use_inbound_prices(None)
-        self.computation_class = _InboundFrame
+        self.computation_class = cast(Any, _InboundFrame)
 
     def load(self, address: bytes, slot: int, *, is_original: bool = False) -> int:
         """Return a slot's current word, or its word at the start of the transaction."""
@@ -187,7 +186,7 @@ class _Frame(ShardComputation):
             del self.times[at]
         super().memory_write(start_position, size, value)
 
-    def memory_copy(self, destination: int, source: int, length: int) -> None:
+    def memory_copy(self, destination: int, source: int, length: int) -> Any:
         self.memory_write(destination, length, self.memory_read_bytes(source, length))
 
     def _times_in(self, start: int, size: int) -> list[int]:
