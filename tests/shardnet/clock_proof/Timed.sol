@@ -58,6 +58,12 @@ contract Timed {
         count++;
     }
 
+    /// Receives a Hyperlane message.
+    function handle(uint32, bytes32, bytes calldata) external payable {
+        emit Stamped(block.timestamp);
+        if (block.timestamp >= mark + 2) count++;
+    }
+
     function note() external {
         mark = block.timestamp;
     }

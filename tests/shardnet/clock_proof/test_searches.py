@@ -12,6 +12,7 @@ from primitives.hashing import keccak256
 from shardnet.testing import Step, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
+from tests.shardnet.adapters.support import send
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -131,3 +132,13 @@ VISIBLE = {
 @pytest.mark.parametrize("scenario", cases(VISIBLE))
 def test_the_second_search_runs_if_a_step_can_see_the_time(timed, scenario):
     assert timed.explore(scenario(timed), timed.count)[1]
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("is_near", [False, True])
+def test_jobs_are_followed_in_merged_states(timed, is_near):
+    sends = partial(send, timed.network.adapter("hyperlane", strict=True), 0, 1, timed.there.address, b"")
+    scenario = [[timed.write.note, timed.waits(0 if is_near else 3600), sends, sends]]
+    seen, has_searched_twice = timed.explore(scenario, timed.count, merge_adapter_states=True)
+    assert has_searched_twice == is_near
+    assert seen == ({0, 2} if is_near else {2})
