@@ -203,7 +203,10 @@ class Session:
             if not has_succeeded:
                 code = await network.executors[target.shard].request(Code("latest", target.address))
                 codes[target] = code or b""
-        return await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))
+        found = await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))
+        if ending == "complete" and not found.failures and not plan.advance_clock:
+            return found._replace(depends_on_time=await search.depends_on_time())
+        return found
 
     def _require_support(self, held_count: int) -> None:
         """Raise Unsupported if the model cannot start from the present state of the network."""

@@ -9,6 +9,7 @@ import trio
 from node.rpc.context import Context, Method
 from primitives.receipts import CrossShardReceipt
 from shardnet.dev.exploring.blind_spots import BlindSpots
+from shardnet.dev.exploring.clock.proof import depends_on_time
 from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.keys import Observed
@@ -59,6 +60,10 @@ class StateSearch:
                 except KeyGrew:
                     self._prepare()
         return "time"
+
+    async def depends_on_time(self) -> bool:
+        """Return whether one second per block could change a result. Call this after `run` has completed with a frozen clock."""
+        return await depends_on_time(self._stage.network.shards, self.closures.methods)
 
     def _prepare(self) -> None:
         """Forget all states and effects."""
