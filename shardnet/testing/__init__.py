@@ -61,7 +61,8 @@ __all__ = [
     "read_artifact",
     "start_network",
 ]
-_MODULES = ("builds", "network", "adapters", "contracts", "messages", "explore.records", "scripts", "shards")
+_MODULES = ("contracts", "builds", "network", "adapters", "messages", "explore.records", "scripts", "shards")
+"""The first module with a name provides it. Later ones import another `Contract` and another `read_artifact`."""
 
 
 def __getattr__(name: str) -> object:
