@@ -13,8 +13,11 @@ from shard.views import AccessList
 class AccessRecorder(Protocol):
     """Observer of the accesses of a message that runs natively. The native interpreter tracks warm accounts and slots itself."""
 
-    def note_address(self, address: bytes, *, is_listed: bool) -> None:
-        """Record an access to an account. `is_listed` is False if the instruction ran out of gas before the account became warm."""
+    def note_address(self, address: bytes, *, is_listed: bool, accessor: bytes | None = None) -> None:
+        """Record an access to an account. `is_listed` is False if the instruction ran out of gas before the account became warm.
+
+        `accessor` is the contract that has made the access, if it is known to be the only one.
+        """
 
     def note_slot(self, address: bytes, slot: int) -> None:
         """Record an access to a storage slot."""
@@ -55,7 +58,7 @@ class AccessListAccounts(SimulatedAccounts):
         self._implicitly_warm.clear()
         super().end_transaction()
 
-    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+    def note_address(self, address: bytes, *, is_listed: bool, accessor: bytes | None = None) -> None:
         if is_listed:
             self._found.setdefault(address, set())
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from primitives.evm.opcodes import Op
 from shard.engine.native.host.arena import register
 from shard.engine.native.host.execution import Execution
+from shard.engine.native.host.reads import read_address
 from shard.engine.native.host.results import ERRORS, read_logs
 from shard.engine.native.machine.layout import ACCOUNTS, SLOTS, TRACE
 from shard.engine.native.machine.records import Account, Event, Slot
@@ -12,7 +13,7 @@ from shard.engine.reference.tracing.tracer import FrameTracer
 from shard.engine.state.accesses import AccessRecorder
 
 _read_event = Event.layout(*Event.FIELDS).unpack_from
-_read_account = Account.layout("address", "is_accessed", "is_listed").unpack_from
+_read_account = Account.layout("address", "is_accessed", "is_listed", "accessor").unpack_from
 _read_slot = Slot.layout("key", "owner", "is_accessed").unpack_from
 _ACCOUNTS_END = register("accounts_end")
 _SLOTS_END = register("slots_end")
@@ -43,10 +44,11 @@ def report_events(execution: Execution, tracer: FrameTracer, end: int) -> None:
 def report_accesses(execution: Execution, recorder: AccessRecorder) -> None:
     """Report the accounts and slots that the instructions of a finished message have accessed, also in frames that failed."""
     for at in range(ACCOUNTS, execution.cells[_ACCOUNTS_END], Account.SIZE):
-        address, is_accessed, is_listed = _read_account(execution.memory, at)
+        address, is_accessed, is_listed, accessor = _read_account(execution.memory, at)
         if is_accessed:
             execution.meter()
-            recorder.note_address(address, is_listed=bool(is_listed))
+            accessor_address = read_address(execution.memory, accessor)[0] if accessor else None
+            recorder.note_address(address, is_listed=bool(is_listed), accessor=accessor_address)
     for at in range(SLOTS, execution.cells[_SLOTS_END], Slot.SIZE):
         key, owner, is_accessed = _read_slot(execution.memory, at)
         if is_accessed:

@@ -9,7 +9,7 @@ from shard.engine.native.machine.journal import warm_account
 from shard.engine.native.machine.layout import DEPTH_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED
 from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.memory import use_memory, word_count
-from shard.engine.native.machine.records import Code, Frame
+from shard.engine.native.machine.records import Account, Code, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.state_gas import pay_state_gas
 from shard.engine.native.machine.steps import Step
@@ -101,6 +101,7 @@ def self_destruct(frame: Frame) -> Step:
     if frame.is_static:
         return Step.WRITE_PROTECTION
     beneficiary = find_account(operand(frame, 0))
+    beneficiary.accessor = Account(0)
     beneficiary.is_accessed = True
     beneficiary.is_listed = True
     price = 0 if beneficiary.is_warm else PRICES.cold_account

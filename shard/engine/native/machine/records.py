@@ -213,6 +213,8 @@ class Account(Record):
     """True once an instruction has needed the account's warmth, even if it could not pay. A prestate trace shows such accounts."""
     is_listed: bool
     """True if the account belongs in an access list. Like `is_accessed`, it stays true when a frame fails."""
+    accessor: Account
+    """The account whose instructions have accessed this one. Its address is 0 if there are several, or if one is SELFDESTRUCT."""
     block_reads: int
     """A bit for each value of the block that the account has read, and for a read of its balance, once the host knows of it."""
     bucket: int

@@ -76,6 +76,8 @@ def find_accessed_account(word: Word, gas: int) -> Account:
     end = REGISTERS.accounts_end
     account = find_account(word)
     if layout.START.reports_accesses:
+        here = REGISTERS.frame.here
+        account.accessor = Account(0) if account.is_accessed and account.accessor.at != here.at else here
         account.is_accessed = True
         # Before Amsterdam, the reference engine lists an account before it charges for the access.
         if not layout.PRICES.has_state_gas or gas >= access_price(account):

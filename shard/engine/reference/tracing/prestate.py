@@ -41,7 +41,7 @@ class TouchedAccounts(SimulatedAccounts):
         self.note_slot(address, slot)
         return super().is_storage_warm(address, slot)
 
-    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+    def note_address(self, address: bytes, *, is_listed: bool, accessor: bytes | None = None) -> None:
         """Record that the transaction has accessed an account, whether or not it could pay for that."""
         self.touched.setdefault(address, set())
 
