@@ -17,7 +17,7 @@ _STRUCTS = {"struct JobStore.Record": "Record", "struct JobStore.Content": "Cont
 
 def generate() -> str:
     """Return the JSON text with the variables of each adapter, and the members of the structs that hold a job."""
-    names = [*(build.contract.name for build in adapter_builds()), "HyperlaneTreeHook"]
+    names = [*(build.contract.name for build in adapter_builds()), "HyperlaneTreeHook", "LayerZeroProtocol"]
     paths = {name: next(KIT.glob(f"contracts/adapters/**/{name}.sol")).relative_to(KIT).as_posix() for name in names}
     settings = {"evmVersion": "cancun", "outputSelection": {path: {name: ["storageLayout"]} for name, path in paths.items()}}
     contracts = run_solc(read_sources(list(paths.values()), {}), settings)

@@ -20,6 +20,14 @@ _NONCES = {"hyperlane": slice(9, 13), "erc7786": slice(0, 8)}
 """The position of a message's nonce in its job's content, for the standards that number all destinations together."""
 _BY_JOB = ("processor", "processed")
 """The mappings in which mailboxes record a delivered message."""
+_PROTOCOL = "LayerZeroProtocol"
+"""The module of the strict LayerZero endpoint. The next constants describe the content of that endpoint's jobs."""
+_NONCE_AND_SOURCE = slice(1, 13)
+_SENDER = slice(13, 33)
+_RECEIVER = slice(33, 65)
+_HEAD_BYTES = 95
+"""The head ends with the number of compose options. They follow it, and precede the message."""
+_COMPOSE_OPTION_BYTES = 22
 
 
 @lru_cache(maxsize=16_384)
@@ -41,6 +49,7 @@ class KnownAdapter:
     build: AdapterBuild
     parts: Mapping[bytes, str]
     """The contract name of each module and satellite."""
+    shard: int
     shard_count: int
 
     @cached_property
@@ -74,6 +83,19 @@ class KnownAdapter:
         stored, parts = (start + _layouts()["Content"][name]["slot"] for name in ("stored", "parts"))
         return [stored, *(slot_of(index, parts) for index in range(read(stored)))]
 
+    def attestation_slots(self, id: int, content: bytes, read: Callable[[int], int]) -> list[int]:
+        """Return the slot in which a strict LayerZero endpoint records the verifiers of a job's message. Other adapters have none.
+
+        This follows Contents.sol. For a compose job or a native drop, the result is a hash at which nothing is stored.
+        """
+        if _PROTOCOL not in self.parts.values() or len(content) < _HEAD_BYTES:
+            return []
+        local_id = read(self.slots["chosenIds"] + self.shard) or 1 + self.shard
+        header = b"\1" + content[_NONCE_AND_SOURCE] + content[_SENDER].rjust(32, b"\0") + local_id.to_bytes(32)[-4:] + content[_RECEIVER]
+        payload = id.to_bytes(32) + content[_HEAD_BYTES + content[_HEAD_BYTES - 1] * _COMPOSE_OPTION_BYTES :]
+        by_payload = slot_of(int.from_bytes(keccak256(header)), _layouts()[_PROTOCOL]["attestations"]["slot"])
+        return [slot_of(int.from_bytes(keccak256(payload)), by_payload)]
+
     def pending_ids(self, read: Callable[[int], int]) -> list[int]:
         """Return the ids of the jobs that have not succeeded."""
         slot = self.slots["pending"]
@@ -92,7 +114,7 @@ class KnownAdapter:
         return found
 
 
-def recognize(address: bytes, code_at: Callable[[bytes], bytes], shard_count: int) -> KnownAdapter | None:
+def recognize(address: bytes, code_at: Callable[[bytes], bytes], shard: int, shard_count: int) -> KnownAdapter | None:
     """Return the adapter at an address, or None if its code or that of one of its parts is not the kit's."""
     build = next((each for each in adapter_builds() if each.contract.runtime_code == code_at(address)), None)
     if build is None:
@@ -102,4 +124,4 @@ def recognize(address: bytes, code_at: Callable[[bytes], bytes], shard_count: in
     parts = {bytes.fromhex(at[2:]): contract for at, contract in placed.items()}
     if any(code_at(at) != contract.runtime_code for at, contract in parts.items()):
         return None
-    return KnownAdapter(address, build, {at: contract.name for at, contract in parts.items()}, shard_count)
+    return KnownAdapter(address, build, {at: contract.name for at, contract in parts.items()}, shard, shard_count)

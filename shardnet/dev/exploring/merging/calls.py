@@ -29,10 +29,15 @@ HARMLESS = frozenset(
     """.split()
 )
 """The functions of the adapters and their parts that anybody may call, because they show and use nothing that a key forgets."""
+_READS_ATTESTATIONS = ("LayerZeroReceiveLibrary", "verifiable")
+"""The exception to `HARMLESS`. The endpoint has a harmless function of the same name."""
 _NO_JOBS_BYTES = 64
 """The size of an empty result of `pendingJobs`, which shows nothing that was forgotten."""
 _MODULE_CALLS = {keccak256(each)[:4] for each in (b"verify(bytes,bytes)", b"route(bytes)", b"modulesAndThreshold(bytes)")}
 """The calls in which a strict mailbox passes a whole message, with its nonce, to a security module."""
+_FULL_GAS = {keccak256(b"verifyJob(bytes,address)")[:4]: 3_000_000, keccak256(b"commitVerification(bytes,bytes32)")[:4]: 2_000_000}
+"""The calls in which a strict adapter consults an application before its job, and the gas that they get if the transaction has enough.
+Otherwise they get what is left of an estimate, which depends on the job's place in the adapter's list."""
 _OUTBOX_SEND = keccak256(b"send(uint32,address,uint256,uint64,address,bytes)")[:4]
 _POOL_EMPTY = keccak256(b"PoolEmpty(uint256,uint256)")[:4]
 
@@ -53,23 +58,30 @@ class CallWatch:
         """For each open frame, its function if it is a call from outside to an adapter or one of its parts."""
         self._fees = Counter[bytes]()
         """The wei that each adapter has paid from its pool."""
-        self._may_read_blobs = ledger.is_scheduling
-        self._has_read_blob = False
+        self._loaded_blobs: set[bytes] = set()
+        """The addresses in `Ledger.blobs` that only an adapter has accessed."""
+        self._created: set[bytes] = set()
 
     def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
         owners = self._ledger.owners
         selector = bytes(data[:4])
         function = None
+        if kind in ("CREATE", "CREATE2"):
+            self._created.add(to)
+        else:
+            self._ledger.note_use(to)
         # An `eth_call` may name any sender, so the outermost call always comes from outside.
         if to in owners and (not self._frames or owners.get(sender) is not owners[to]) and kind != "DELEGATECALL":
             if selector and (self._frames or not self._ledger.is_scheduling):
                 function = _function_names().get(selector, "an unknown function")
-                self._note_call(function)
+                self._note_call(function, owners[to].parts.get(to))
         elif sender in self._ledger.adapters and to not in owners:
             if to == OUTBOX and selector == _OUTBOX_SEND:
                 self._fees[sender] += value
             elif selector in _MODULE_CALLS:
                 self._forgetting.remember_identities("an application has its own security module, which sees the nonces of messages")
+        elif self._ledger.is_scheduling and sender in self._ledger.adapters and gas < _FULL_GAS.get(selector, 0):
+            self._forgetting.remember_all("the block gas limit is so low that the gas of a job on a strict adapter must be estimated")
         self._frames.append(function)
 
     def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
@@ -79,14 +91,18 @@ class CallWatch:
         elif error is not None and output[:4] == _POOL_EMPTY:
             self._forgetting.remember_all("an adapter's pool runs out of coins")
 
-    def note_address(self, address: bytes) -> None:
-        """Note an account that an instruction has accessed."""
-        self._has_read_blob |= address in self._ledger.blobs
+    def note_address(self, address: bytes, accessor: bytes | None) -> None:
+        """Note an account that an instruction has accessed. Even the price of that access shows whether it holds the running job."""
+        if accessor not in self._ledger.adapters:
+            self._ledger.note_use(address)
+        elif address in self._ledger.blobs:
+            self._loaded_blobs.add(address)
 
     def finish(self, accounts: Accounts) -> None:
         """Check what only the whole message shows."""
-        if self._has_read_blob and not self._may_read_blobs:
-            self._forgetting.remember_all("a contract reads the stored content of a job")
+        for address in self._loaded_blobs - self._created:
+            if not accounts.get_code(address):  # The adapter has looked for an application there.
+                self._ledger.note_use(address)
         for address, fees in self._fees.items():
             # A block has one transaction or delivery, so its first state is that before the message.
             balance = (accounts.before.get(address, accounts.get(address)) or EMPTY_ACCOUNT).balance
@@ -102,7 +118,7 @@ class CallWatch:
     def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
         pass
 
-    def _note_call(self, function: str) -> None:
-        self._may_read_blobs |= function == "arrive" and not self._frames
-        if function not in HARMLESS and function != "pendingJobs":
+    def _note_call(self, function: str, part: str | None) -> None:
+        is_harmless = function in HARMLESS and (part, function) != _READS_ATTESTATIONS
+        if not is_harmless and function != "pendingJobs":
             self._forgetting.remember_all(f"a contract, step or check calls {function} on an adapter")

@@ -45,6 +45,7 @@ class NewJob(NamedTuple):
     nonce: bytes | None
     """The message's nonce, if its standard numbers all destinations together."""
     slots: list[int]
+    """The adapter's slots that follow from the label."""
     blobs: list[bytes]
     """The accounts whose code is the content."""
 
@@ -62,6 +63,7 @@ def read_new_job(adapter: KnownAdapter, id: int, accounts: Accounts, causes: lis
     # Each blob starts with STOP.
     content = bytearray(b"".join(accounts.get_code(blob)[1:] for blob in blobs))
     nonce = None if adapter.nonce_bytes is None else bytes(content[adapter.nonce_bytes])
+    slots += adapter.attestation_slots(id, bytes(content), read)
     # Only Hyperlane's `handle` gets neither the nonce nor the id.
     hides_id = adapter.build.standard == "hyperlane" and not keeps_id
     if hides_id and adapter.nonce_bytes is not None:

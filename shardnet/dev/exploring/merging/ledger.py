@@ -17,9 +17,11 @@ from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import TransactionOutcome
 from shard.engine.state.account import EMPTY_ACCOUNT
 from shard.engine.state.accounts import Accounts
+from shard.transactions import Transaction
+from shard.transactions.rlp import creation_address
 from shardnet.dev.exploring.merging.adapters import KnownAdapter, recognize
 from shardnet.dev.exploring.merging.forgetting import Forgetting
-from shardnet.dev.exploring.merging.jobs import Jobs, read_new_job
+from shardnet.dev.exploring.merging.jobs import Jobs, NewJob, read_new_job
 
 _PRIME = 2**521 - 1
 """Far above any change of a word, so that no change counts as zero."""
@@ -49,12 +51,12 @@ class Ledger:
         self.owners = {address: adapter for adapter in adapters for address in (adapter.address, *adapter.parts)}
         """The adapter to which each adapter, module and satellite belongs."""
         self.blobs: set[bytes] = set()
-        """The accounts that hold the content of a job, in any state."""
+        """The addresses that may hold the content of a job in some state. Which of them do is forgotten too."""
         self.is_scheduling = False
         """Whether the search itself is listing or running jobs."""
         self._coinbase = coinbase
         self._uncounted = (JOB_RUNNER, coinbase)
-        """The accounts whose balances the digest lacks altogether."""
+        """The accounts of whose balances the digest only knows whether they are zero."""
         self._history = {address: slots for adapter in adapters for address, slots in adapter.history.items()}
         totals = {OUTBOX: OUTBOX_CONTRACT.slots["totals"], INBOX: INBOX_CONTRACT.slots["totals"]}
         self._totals = {(address, first + chain) for address, first in totals.items() for chain in range(shard_count + 1)}
@@ -67,6 +69,11 @@ class Ledger:
             digest = self._with_jobs(digest, adapter, accounts, set())
         return digest._replace(nonces={})
 
+    def note_use(self, address: bytes | None) -> None:
+        """Note that a contract, step or check reads, calls or pays an account."""
+        if address in self.blobs:
+            self.forgetting.remember_all("a contract, step or check uses an address at which an adapter stores the content of a job")
+
     def key(self, digest: Digest) -> object:
         """Return the part of a shard's key that replaces its state root."""
         jobs = sorted(digest.jobs.values(), key=lambda job: job.label if self.forgetting.identities_reason is None else job)
@@ -77,29 +84,46 @@ class Ledger:
         forgotten: set[Word] = set()
         for address, adapter in self.adapters.items():
             if address in accounts.before:
+                self._note_creations(address, accounts)
                 digest = self._with_jobs(digest, adapter, accounts, forgotten)
         changes = [_weight(word) * change for word, change in self._changes(accounts) if change and word not in forgotten]
         return digest._replace(total=(digest.total + sum(changes)) % _PRIME)
 
-    def without_gas(self, digest: Digest, content: object, outcome: TransactionOutcome, accounts: Accounts, blocks: int) -> Digest:
+    def without_gas(
+        self,
+        digest: Digest,
+        content: CrossShardReceipt | tuple[Transaction, bytes] | None,
+        outcome: TransactionOutcome,
+        accounts: Accounts,
+        blocks: int,
+    ) -> Digest:
         """Return a block's digest without the gas that its sender has paid, or that an adapter has got back.
 
         `accounts` is the state after the block, and `blocks` counts the shard's blocks since the start.
         """
-        fee = outcome.gas_used * outcome.effective_gas_price
-        self.forgetting.may_forget((self.shard, self._coinbase), fee, blocks)  # The fee is an upper bound of the tip.
+        assert content is not None, "an empty block has no outcome"
+        for uncounted in self._uncounted:
+            self.forgetting.may_forget((self.shard, uncounted), 0, blocks)
         if isinstance(content, CrossShardReceipt):
             is_refund = content.kind == ReceiptKind.CREDIT and content.sender == OUTBOX and content.to in self.adapters
             address = content.to
             change = content.amount if is_refund else 0
         else:
+            self.note_use(content[0].to)
             address = outcome.sender
-            change = -fee
+            change = -outcome.gas_used * outcome.effective_gas_price
             if accounts.get_code(address):
                 self.forgetting.remember_balance((self.shard, address), "code can read the balance of")
+        self.note_use(address)
         if not change or not self.forgetting.may_forget((self.shard, address), abs(change), blocks) or address in self._uncounted:
             return digest
         return digest._replace(total=(digest.total - _weight((address, "balance")) * change) % _PRIME)
+
+    def _note_creations(self, adapter: bytes, accounts: Accounts) -> None:
+        """Add the address of each nonce that an adapter has used. One that has collected coins here may store content in another state."""
+        if self.forgetting.exact_reason is None:  # Otherwise a step may have set the nonce to any number.
+            nonces = range((accounts.before[adapter] or EMPTY_ACCOUNT).nonce, accounts.get_nonce(adapter))
+            self.blobs.update(creation_address(adapter, nonce) for nonce in nonces)
 
     def _changes(self, accounts: Accounts) -> Iterator[tuple[Word, int]]:
         """Yield the changes of accounts and storage, without those that are history in any block."""
@@ -110,7 +134,13 @@ class Ledger:
             yield (address, "code"), int.from_bytes(new.code_hash) - int.from_bytes(old.code_hash)
             if new.code_hash != old.code_hash and self.forgetting.has_forgotten((self.shard, address)):
                 self.forgetting.remember_balance((self.shard, address), "code can read the balance of")
-            if address not in self._uncounted:
+            if new.storage_root != old.storage_root:  # Before a commit, only a deletion changes it.
+                self.forgetting.remember_all(f"the storage of 0x{address.hex()} on shard {self.shard} is erased")
+            if address in self._uncounted:
+                self.forgetting.may_forget((self.shard, address), abs(new.balance - old.balance), 0)
+                # An account without coins may count as missing, which changes its code hash and the price of a payment to it.
+                yield (address, "balance"), min(new.balance, 1) - min(old.balance, 1)
+            else:
                 yield (address, "balance"), new.balance - old.balance
             storage = accounts.peek_storage(address)
             history = self._history.get(address, ())
@@ -129,6 +159,7 @@ class Ledger:
         ended = [job.label for id, job in earlier.items() if id not in ids and adapter.build.standard == "layerzero"]
         jobs = {key: job for key, job in digest.jobs.items() if key[0] != address}
         nonces = digest.nonces
+        total = digest.total
         for id in ids:
             if (job := earlier.get(id)) is not None:
                 failures = adapter.job_fields(id, read)["failures"]
@@ -138,11 +169,12 @@ class Ledger:
             jobs[address, id] = new.job
             nonces = nonces if new.nonce is None else {**nonces, (address, new.source): new.nonce}
             self.blobs.update(new.blobs)
+            total -= _earlier_parts(address, new, accounts)
             forgotten.update((address, slot) for slot in new.slots)
             forgotten.update((blob, field) for blob in new.blobs for field in ("nonce", "code"))
         for id in {*ids, *earlier}:
             forgotten.update((address, slot) for slot in (*adapter.record_slots(id), *adapter.delivery_slots(id)))
-        return Digest(digest.total, jobs, nonces)
+        return Digest(total, jobs, nonces)
 
 
 def open_ledger(
@@ -152,13 +184,24 @@ def open_ledger(
     adapters = []
     for text in sorted(addresses):
         address = bytes.fromhex(text[2:])
-        if (adapter := recognize(address, accounts.get_code, shard_count)) is not None:
+        if (adapter := recognize(address, accounts.get_code, shard, shard_count)) is not None:
             adapters.append(adapter)
         elif accounts.get_code(address):
             forgetting.remember_all(f"the adapter at {text} is not one that the kit has compiled")
     if accounts.get_code(coinbase) or accounts.get_code(JOB_RUNNER):
         forgetting.remember_all("the fee recipient or the account that runs jobs has code")
     return Ledger(shard, shard_count, adapters, coinbase, forgetting)
+
+
+def _earlier_parts(adapter: bytes, job: NewJob, accounts: Accounts) -> int:
+    """Return what the parts of a new job's content that have arrived in earlier blocks have added to the digest."""
+    storage = accounts.peek_storage(adapter)
+    total = sum(_weight((adapter, slot)) * storage.stored_word(slot) for slot in job.slots)
+    for blob in job.blobs:
+        account = accounts.before.get(blob, accounts.get(blob)) or EMPTY_ACCOUNT
+        total += _weight((blob, "nonce")) * account.nonce
+        total += _weight((blob, "code")) * (int.from_bytes(account.code_hash) - int.from_bytes(EMPTY_ACCOUNT.code_hash))
+    return total
 
 
 @lru_cache(maxsize=16_384)

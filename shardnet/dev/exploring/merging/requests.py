@@ -14,18 +14,19 @@ def note_request(ledger: Ledger, method: str, arguments: Sequence[object]) -> No
     """Note a request that reads the state without running a contract."""
     forgetting = ledger.forgetting
     address = _address_in(arguments)
+    ledger.note_use(address)
     if method == "debug_traceTransaction":
         forgetting.remember_all("a step or check traces a transaction, as the kits do after a mined transaction has reverted")
     elif method == "eth_getBalance" and address is not None:
         forgetting.remember_balance((ledger.shard, address), "a step or check reads the balance of")
     elif method == "eth_getStorageAt" and (address in ledger.owners or address in (OUTBOX, INBOX)):
         forgetting.remember_all("a step or check reads the storage of an adapter, Outbox or Inbox")
-    elif method == "eth_getCode" and address in ledger.blobs:
-        forgetting.remember_all("a step or check reads the stored content of a job")
 
 
 def note_simulation(ledger: Ledger, call: CallRequest, balance: int, gas_max: int) -> None:
     """Note an `eth_call` or a gas estimate. `balance` is that of its sender."""
+    ledger.note_use(call.sender)
+    ledger.note_use(call.to)
     if call.overrides or call.authorizations:
         ledger.forgetting.remember_all("a step or check simulates a call with state overrides or authorizations")
     if cost := small(call.value) + (call.gas or gas_max) * small(call.gas_price):

@@ -96,7 +96,9 @@ class _GuardedState(FastState):
     _calls: CallWatch | None = None
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result:
-        self.recorder = None if message.sender == SYSTEM_ADDRESS else self
+        # An `eth_call` may name the system as its sender too.
+        is_system_call = message.sender == SYSTEM_ADDRESS and message.storage_address in (OUTBOX, INBOX, *RINGS)
+        self.recorder = None if is_system_call else self
         self._has_read_terms = False
         if self.ledger is None or self.recorder is None:
             result = super().run_natively(message, context, is_mandatory, tracer)
@@ -124,9 +126,9 @@ class _GuardedState(FastState):
         calls.finish(self.accounts)
         return result
 
-    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+    def note_address(self, address: bytes, *, is_listed: bool, accessor: bytes | None = None) -> None:
         if self._calls is not None:
-            self._calls.note_address(address)
+            self._calls.note_address(address, accessor)
 
     def note_slot(self, address: bytes, slot: int) -> None:
         if address == OUTBOX:  # It only extends its own hashes, and shows them to nobody.
