@@ -147,7 +147,7 @@ def test_the_fee_recipient_gets_coins_in_only_some_orderings(network, observed):
         shard.rpc("eth_sendTransaction", {"from": network.accounts[user], **fields})
 
     def pay():
-        send_without_tip(1, recipient if couriers.on[1].read.value() else "0x" + JOB_RUNNER.hex(), value=COINS)
+        send_without_tip(1, "0x" + JOB_RUNNER.hex() if couriers.on[1].read.value() else recipient, value=COINS)
 
     def can_pay():
         try:
