@@ -6,6 +6,7 @@ import {OUTBOX} from "./IOutbox.sol";
 
 interface IMailbox {
     function dispatch(uint32 domain, bytes32 to, bytes calldata body, bytes calldata metadata) external payable;
+    function quoteDispatch(uint32 domain, bytes32 to, bytes calldata body, bytes calldata metadata) external view returns (uint256);
     function idOf(uint32 shard) external view returns (uint256);
 }
 
@@ -49,7 +50,9 @@ abstract contract Application {
             OUTBOX.send{value: 0.01 ether}(other, address(this), 0, 1_000_000, REFUNDS, data);
         } else {
             bytes memory metadata = abi.encodePacked(uint16(1), uint256(0), uint256(GAS), address(this));
-            mailbox.dispatch(uint32(mailbox.idOf(other)), bytes32(uint256(uint160(address(this)))), data, metadata);
+            uint32 domain = uint32(mailbox.idOf(other));
+            bytes32 twin = bytes32(uint256(uint160(address(this))));
+            mailbox.dispatch{value: mailbox.quoteDispatch(domain, twin, data, metadata)}(domain, twin, data, metadata);
         }
     }
 }

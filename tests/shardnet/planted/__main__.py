@@ -14,7 +14,7 @@ from shardnet.testing import OrderFailed, start_network
 from tests.shardnet.planted.bugs import BUGS, compile_into, deploy
 from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
 
-SEARCHES = {"random": {}, "delays": {"search": "delays"}}
+SEARCHES = {"random": {"search": "random"}, "delays": {"search": "delays"}}
 
 
 def processor_seconds():

@@ -90,7 +90,6 @@ BUGS = {
         replay=f"{_JOINED_BY_JOBS},alice,alice,bob,bob,carol",
     ),
 }
-JOB_BUGS = [name for name, bug in BUGS.items() if bug.has_jobs]
 
 
 def compile_into(folder):
@@ -105,14 +104,14 @@ def compile_into(folder):
     output = json.loads(subprocess.check_output(command, input=json.dumps(request), cwd=ROOT, text=True))
     assert "contracts" in output, output
     files = dict.fromkeys(BUGS, "Applications.sol") | dict.fromkeys(FAILURE_BUGS, "Failures.sol")
-    for name, file in (files | {f"Mended{name}": "Mended.sol" for name in JOB_BUGS}).items():
+    for name, file in (files | {f"Mended{name}": "Mended.sol" for name in BUGS}).items():
         contract = output["contracts"][file][name]
         artifact = {"contractName": name, "abi": contract["abi"], "bytecode": "0x" + contract["evm"]["bytecode"]["object"]}
         (folder / f"{name}.json").write_text(json.dumps(artifact))
 
 
 def deploy(network, folder, name, *, is_mended=False):
-    """Deploy an application, and return the users and the invariant for `explore`. Only those with jobs can be mended."""
+    """Deploy an application, and return the users and the invariant for `explore`."""
     bug = BUGS[name]
     application = network.deploy_everywhere(folder / f"{'Mended' * is_mended}{name}.json")
     mailbox = network.adapter("hyperlane") if bug.has_jobs else "0x" + "00" * 20

@@ -7,15 +7,15 @@ import pytest
 
 from shardnet.testing import OrderFailed, start_network
 from tests.e2e.clients import PACKAGES, require_installed
-from tests.shardnet.planted.bugs import BUGS, JOB_BUGS, ROOT, compile_into, deploy
+from tests.shardnet.planted.bugs import BUGS, ROOT, compile_into, deploy
 from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
-from tests.waiting import HANG_TIMEOUT_SECONDS
+from tests.shardnet.planted.states import OPTIONS
 
 pytestmark = [pytest.mark.release, pytest.mark.network]
-STATES = {"search": "states", "orders_max": 1, "shrink": False, "seconds_max": 5 * HANG_TIMEOUT_SECONDS}
+STATES = OPTIONS | {"orders_max": 1, "shrink": False}
 STATE_COUNTS = {"Grants": 59_665, "Tickets": 21_355, "Market": 12_158, "Bridge": 19_636}
 STATE_COUNTS |= {"Fund": 8029, "Commands": 7624, "Vault": 7357, "Lender": 7460}
-"""The counts with adapters equal those of a model of these applications without an EVM."""
+"""The counts with adapters equal those of a model of these applications without an EVM, and without moves for arrivals."""
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +36,7 @@ def network(folder):
 def test_one_order_fails_and_the_serial_order_passes(network, folder, name):
     users, invariant = deploy(network, folder, name)
     with pytest.raises(OrderFailed, match=r"Then: .* returned False"):
-        network.explore(users, invariant, replay=BUGS[name].replay)
+        network.explore(users, invariant, replay=BUGS[name].replay, delay_arrivals=False)
     for steps in users.values():
         for step in steps:
             assert all(message.success for message in network.wait_for_messages(step.run()))
@@ -61,14 +61,14 @@ def test_only_a_forced_failure_reveals_the_bug_and_the_mended_application_passes
 @pytest.mark.parametrize("name", BUGS)
 def test_the_search_over_states_finds_the_bug_without_help_from_real_orders(network, folder, name):
     with pytest.raises(OrderFailed) as found:
-        network.explore(*deploy(network, folder, name), merge_adapter_states=BUGS[name].has_jobs, **STATES)
+        network.explore(*deploy(network, folder, name), **STATES)
     assert found.value.exploration.states == STATE_COUNTS[name]
     assert found.value.exploration.is_complete
 
 
-@pytest.mark.parametrize("name", JOB_BUGS)
-def test_the_search_over_merged_states_proves_the_mended_application(network, folder, name):
-    assert network.explore(*deploy(network, folder, name, is_mended=True), merge_adapter_states=True, **STATES).is_complete
+@pytest.mark.parametrize("name", BUGS)
+def test_the_search_over_states_proves_the_mended_application(network, folder, name):
+    assert network.explore(*deploy(network, folder, name, is_mended=True), **STATES).is_complete
 
 
 @pytest.mark.parametrize("name", FAILURE_BUGS)
