@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from shardnet.dev.exploring.states.arrivals import Role
 from shardnet.dev.exploring.states.effects import MEMO_BYTES, Stage
 from shardnet.dev.exploring.states.read_tree import ReadTree
 from shardnet.dev.exploring.states.records import Closure, Effect, Verdict, World
@@ -56,7 +57,7 @@ class Closures:
         for shards, effects in memo.effects.items():
             if (effect := effects.get(_inputs(world, shards))) is not None:
                 return effect
-        if (verdict := await memo.reads.find(partial(self._response, world))) is not None:
+        if (verdict := await memo.reads.find(partial(self._response, world, _role_of(closure)))) is not None:
             return Effect((), world.clock, (), verdict)
         effect, recording = await self._run(world, closure)
         shards = tuple(sorted({request.shard for request in recording.responses}))
@@ -87,7 +88,7 @@ class Closures:
             raise NotRepeatable(closure)
 
     async def _run(self, world: World, closure: Closure) -> tuple[Effect, Recording]:
-        self._stage.enter(world)
+        self._stage.enter(world, role=_role_of(closure))
         recording = Recording()
         self.recording = recording
         try:
@@ -102,14 +103,18 @@ class Closures:
         self.methods.update(request.method for request in recording.responses)
         return self._stage.effect(verdict), recording
 
-    async def _response(self, world: World, request: Request) -> bytes:
-        key = (request, world.shards[request.shard], world.clock)
+    async def _response(self, world: World, role: Role, request: Request) -> bytes:
+        key = (request, role, world.shards[request.shard], world.clock)
         if key not in self._responses:
-            self._stage.enter(world)
+            self._stage.enter(world, role=role)
             self._responses[key] = await self._server.response(request)
             self._stage.count_memo(len(self._responses[key]))
             self._stage.require_same_keys()
         return self._responses[key]
+
+
+def _role_of(closure: Closure) -> Role:
+    return "final" if closure.kind == "invariant" else "ordinary"
 
 
 def _inputs(world: World, shards: tuple[int, ...]) -> tuple[object, ...]:

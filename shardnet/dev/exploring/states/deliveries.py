@@ -7,6 +7,7 @@ from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.scheduling import immediate_messages
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.jobs import JobChange
+from shardnet.dev.exploring.states.arrivals import Role
 from shardnet.dev.exploring.states.effects import Stage
 from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Message, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
@@ -18,12 +19,14 @@ IMMEDIATE_ROUNDS_MAX = 100
 class Deliveries:
     """Computes the effects of deliveries. Each depends only on the message, its destination's version and the clock."""
 
-    def __init__(self, stage: Stage, plan: Plan) -> None:
+    def __init__(self, stage: Stage, plan: Plan, *, delays_arrivals: bool) -> None:
+        """`delays_arrivals` says that each part of a standard's message is a move."""
+        self._delays_arrivals = delays_arrivals
         self._stage = stage
         self._plan = plan
         self._effects: dict[object, Effect | None] = {}
         self.has_hurried_arrival = False
-        """Whether a standard's message has arrived without a move of its own."""
+        """Whether a standard's message has arrived without a move of its own, in a search that does not cover other times of arrival."""
 
     def failures_of(self, message: Message) -> list[str]:
         """Return the failures that a real network may cause. An adapter's standard delivers its messages in the end."""
@@ -32,11 +35,11 @@ class Deliveries:
         can_skip = self._stage.network.shards[message.receipt.destination].origin.can_skip_calls
         return [name for name, failure in FAILURES.items() if can_skip or failure is not Failure.SKIP]
 
-    async def effect(self, world: World, message: Message, failure: str | None = None) -> Effect | None:
+    async def effect(self, world: World, message: Message, failure: str | None = None, *, role: Role = "ordinary") -> Effect | None:
         """Return the effect of a delivery, or None if the message cannot have that failure here."""
         key = (message, failure, world.shards[message.receipt.destination], world.clock)
         if key not in self._effects:
-            self._effects[key] = await self._deliver(world, message, failure)
+            self._effects[key] = await self._deliver(world, message, failure, role)
         return self._effects[key]
 
     async def after_immediate(self, world: World) -> tuple[World, tuple[JobChange, ...]]:
@@ -45,21 +48,21 @@ class Deliveries:
         Return the new world, and the changes of jobs.
         """
         jobs: tuple[JobChange, ...] = ()
-        if not self._plan.adapters:
+        if not self._plan.adapters or not world.messages:
             return world, jobs
         for _ in range(IMMEDIATE_ROUNDS_MAX):
             if not (leading := self._leading(world)):
                 return world, jobs
             for message in leading:
-                effect = await self.effect(world, message)
+                effect = await self.effect(world, message, role="early")
                 assert effect is not None, "only a forced failure can be impossible"
-                self.has_hurried_arrival |= self._is_carrier(message) and is_part(message.data)
+                self.has_hurried_arrival |= not self._plan.delay_arrivals and self._is_carrier(message) and is_part(message.data)
                 world = world.without(message).after(effect)
                 jobs += effect.jobs
         raise Unsupported("the adapters send each other messages without end")
 
     def _leading(self, world: World) -> list[Message]:
-        immediate = immediate_messages(world.messages, self._plan.adapters, delays_arrivals=self._plan.delay_arrivals)
+        immediate = immediate_messages(world.messages, self._plan.adapters, delays_arrivals=self._delays_arrivals)
         stopped = set()
         leading = []
         for message in world.messages:
@@ -72,13 +75,13 @@ class Deliveries:
     def _is_carrier(self, message: Message) -> bool:
         return message.sender == message.to and carried_id(message.sender, message.to, message.data) is not None
 
-    async def _deliver(self, world: World, message: Message, failure: str | None) -> Effect | None:
+    async def _deliver(self, world: World, message: Message, failure: str | None, role: Role) -> Effect | None:
         network = self._stage.network
         receipt = message.receipt
         is_carrier = self._is_carrier(message)
         if is_carrier and message.to not in self._plan.adapters:
             raise Unsupported("a step deploys an adapter, which must exist before the search")
-        self._stage.enter(world)
+        self._stage.enter(world, role=role)
         if failure == "out-of-gas" and not await uses_gas(network.shard(receipt.destination), receipt.to):
             return None
         if failure is not None:

@@ -6,6 +6,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX
 from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.model.network import ModelNetwork
+from shardnet.dev.exploring.states.arrivals import ArrivalWatch, Role
 from shardnet.dev.exploring.states.records import Effect, Message, Verdict, World
 
 MEMO_BYTES = 450
@@ -15,15 +16,21 @@ MESSAGE_BYTES = 1000
 
 
 class KeyGrew(Exception):
-    """Raised when something was read that the shards' keys lacked. States that differ in it may have merged."""
+    """Raised when something was read that the shards' keys lacked. States that differ in it may have merged.
+
+    It is also raised when the time of an arrival could matter, although arrivals were no moves.
+    """
 
 
 class Stage:
     """Runs one action at a time on the model: call `enter`, act, and call `effect`."""
 
-    def __init__(self, network: ModelNetwork, forgetting: Forgetting) -> None:
+    def __init__(self, network: ModelNetwork, forgetting: Forgetting, arrivals: ArrivalWatch | None) -> None:
+        """`arrivals` is given while immediate arrivals stand for all times of arrival."""
         self.network = network
         self.forgetting = forgetting
+        self.arrivals = arrivals
+        self._role: Role = "ordinary"
         self._key_size = self._current_key_size()
         self._messages: dict[CrossShardReceipt, Message] = {}
         self._entered = World((), 0, ())
@@ -37,13 +44,18 @@ class Stage:
         """Count the memory of something that the search will keep."""
         self._memo_bytes += MEMO_BYTES + further_bytes
 
-    def enter(self, world: World, *, is_scheduling: bool = False) -> None:
+    def enter(self, world: World, *, is_scheduling: bool = False, role: Role = "ordinary") -> None:
         """Load a world. `is_scheduling` says that the search itself will list or run jobs."""
+        self._role = role
         self._entered = world
         self.network.load(world.shards, world.clock, is_scheduling=is_scheduling)
 
     def require_same_keys(self) -> None:
-        """Raise KeyGrew if the keys must have more than they had when this attempt began."""
+        """Raise KeyGrew if the keys must have more than they had when this attempt began, or if arrivals must become moves."""
+        if self.arrivals is not None:
+            self.arrivals.review(self._role)
+            if self.arrivals.reason is not None:
+                raise KeyGrew
         if self._current_key_size() != self._key_size:
             raise KeyGrew
 

@@ -46,11 +46,16 @@ class Jobs:
         self._effects: dict[object, Effect | None] = {}
 
     async def pending(self, world: World, shard: int) -> ShardJobs:
+        digest = world.shards[shard].digest
+        if digest is not None and not digest.jobs:
+            return ShardJobs((), False)
         key = (world.shards[shard], world.clock)
         if key not in self._pending:
             self._stage.enter(world, is_scheduling=True)
             jobs = [job for adapter in sorted(self._plan.adapters) for job in await read_pending_jobs(self._network.shard(shard), adapter)]
-            ready = tuple([job for job in _distinct(jobs, world.shards[shard].digest) if await self._may_run(shard, job)])
+            ready = tuple([job for job in _distinct(jobs, digest) if await self._may_run(shard, job)])
+            if self._stage.arrivals is not None:
+                await self._stage.arrivals.note_jobs(shard, jobs)
             self._stage.require_same_keys()
             self._pending[key] = ShardJobs(ready, any(job.is_blocked for job in jobs))
             self._stage.count_memo(JOB_BYTES * len(ready))

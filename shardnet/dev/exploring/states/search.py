@@ -1,4 +1,8 @@
-"""Runs a search over states within its limits, and starts it again whenever something reads more than the keys had."""
+"""Runs a search over states within its limits, and starts it again whenever something reads more than the keys had.
+
+If the plan asks for every time of arrival, the search also starts again once `arrivals` finds that immediate arrivals do not cover them.
+That watch needs merged states. So a plan without merging gets a merged search first, only to decide whether arrivals must be moves.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.keys import Observed
 from shardnet.dev.exploring.model.network import ModelNetwork, origins_of, require_supported
+from shardnet.dev.exploring.states.arrivals import ArrivalWatch
 from shardnet.dev.exploring.states.closures import AskKit, Closures
 from shardnet.dev.exploring.states.deliveries import Deliveries
 from shardnet.dev.exploring.states.effects import KeyGrew, Stage
@@ -46,7 +51,17 @@ class StateSearch:
         self.forgetting = Forgetting()
         self.has_browser_read = False
         """Whether a browser has read the real chains while a closure ran."""
+        self.delayed_because: str | None = None
+        """Why arrivals are moves, if they are. It completes "because"."""
+        self._watches_arrivals = plan.delay_arrivals and bool(plan.adapters)
+        if self._watches_arrivals and plan.advance_clock:
+            self._stop_watching("each block takes a second")
         self._prepare()
+
+    @property
+    def delays_arrivals(self) -> bool:
+        """Whether the moves of the reported paths include the arrivals of adapters' messages."""
+        return self.delayed_because is not None
 
     async def run(self, held: Sequence[CrossShardReceipt]) -> Ending:
         """Search, with the messages that were `held` before. Raise Unsupported or NotRepeatable."""
@@ -56,25 +71,42 @@ class StateSearch:
         with trio.move_on_at(deadline + OVERTIME_SECONDS_MAX):
             while True:
                 try:
-                    return await self.walk.run(*await self._start(held), deadline)
+                    ending = await self.walk.run(*await self._start(held), deadline)
                 except KeyGrew:
-                    self._prepare()
+                    if self._stage.arrivals is not None and self._stage.arrivals.reason is not None:
+                        self._stop_watching(self._stage.arrivals.reason)
+                else:
+                    if ending != "complete" or self.plan.merge_adapter_states or not self._watches_arrivals:
+                        return ending
+                    self._stop_watching(None)
+                self._prepare()
         return "time"
 
     async def depends_on_time(self) -> bool:
         """Return whether one second per block could change a result. Call this after `run` has completed with a frozen clock."""
         return await depends_on_time(self._stage.network.shards, self.closures.methods)
 
+    def _stop_watching(self, reason: str | None) -> None:
+        """Make arrivals moves for `reason`. None says that a complete search has found no reason."""
+        self._watches_arrivals = False
+        self.delayed_because = reason
+        if not self.plan.merge_adapter_states:
+            self.forgetting = Forgetting()
+
     def _prepare(self) -> None:
         """Forget all states and effects."""
         network = ModelNetwork(self._origins, self.observed, self._spots, self._impersonated, advances_clock=self.plan.advance_clock)
-        if self.plan.merge_adapter_states and self.plan.adapters:
+        if self._watches_arrivals or (self.plan.merge_adapter_states and self.plan.adapters):
             self.forgetting.remember_observed(self.observed)
             network.forget_history(self.plan.adapters, self.forgetting)
-        self._stage = Stage(network, self.forgetting)
+        if self._watches_arrivals and self.forgetting.reason is not None:
+            self._stop_watching(self.forgetting.reason)
+            self._prepare()
+            return
+        self._stage = Stage(network, self.forgetting, ArrivalWatch(network, self.forgetting) if self._watches_arrivals else None)
         self.server = ModelServer(network, self._methods, self._context)
         self.closures = Closures(self._stage, self.server, self._ask_kit)
-        self.deliveries = Deliveries(self._stage, self.plan)
+        self.deliveries = Deliveries(self._stage, self.plan, delays_arrivals=self.delays_arrivals)
         self.moves = Moves(self.plan, self.closures, self.deliveries, Jobs(self._stage, self.plan))
         self.walk = Walk(self.plan, self._stage, self.closures, self.moves)
 
