@@ -21,13 +21,15 @@ class GivenUp(BaseException):
 class Attempts:
     """Limits the running time of jobs on the event loop. Create an instance only in the event loop's thread."""
 
-    def __init__(self) -> None:
+    def __init__(self, seconds: float | None = None) -> None:
+        """`seconds` replaces `ATTEMPT_SECONDS`."""
+        self._seconds = seconds
         self._loop = threading.get_ident()
         self._end = math.inf
 
     def run(self, job: Callable[[], Result]) -> Result:
         """Return `job()`, or raise `GivenUp` on timeout. The job must call `clock` often, at points where it is safe to abort."""
-        self._end = time.monotonic() + ATTEMPT_SECONDS
+        self._end = time.monotonic() + (self._seconds or ATTEMPT_SECONDS)
         try:
             return job()
         finally:

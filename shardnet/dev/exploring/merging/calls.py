@@ -63,6 +63,7 @@ class CallWatch:
         self._created: set[bytes] = set()
 
     def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        self._ledger.footprint.calls.add((sender, to))
         owners = self._ledger.owners
         selector = bytes(data[:4])
         function = None
@@ -85,6 +86,7 @@ class CallWatch:
         self._frames.append(function)
 
     def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
+        self._ledger.footprint.has_failed_call |= error is not None
         function = self._frames.pop()
         if function == "pendingJobs" and (error is not None or len(output) > _NO_JOBS_BYTES):
             self._forgetting.remember_all("a contract, step or check lists the jobs while some are pending")
@@ -93,6 +95,7 @@ class CallWatch:
 
     def note_address(self, address: bytes, accessor: bytes | None) -> None:
         """Note an account that an instruction has accessed. Even the price of that access shows whether it holds the running job."""
+        self._ledger.footprint.accounts.add(address)
         if accessor not in self._ledger.adapters:
             self._ledger.note_use(address)
         elif address in self._ledger.blobs:
@@ -119,6 +122,7 @@ class CallWatch:
         pass
 
     def _note_call(self, function: str, part: str | None) -> None:
+        self._ledger.footprint.functions.add(function)
         is_harmless = function in HARMLESS and (part, function) != _READS_ATTESTATIONS
         if not is_harmless and function != "pendingJobs":
             self._forgetting.remember_all(f"a contract, step or check calls {function} on an adapter")

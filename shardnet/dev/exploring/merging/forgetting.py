@@ -42,6 +42,8 @@ class Forgetting:
         """Why the ids and the order of pending jobs must be remembered."""
         self.shared: set[Holder] = set()
         """The accounts whose balances depend on the gas of jobs or deliveries. They are exact only if everything is."""
+        self.has_exact_fees = False
+        """Whether an account whose balance is remembered has paid for gas."""
         self._exact: set[Holder] = set()
         self._margins: dict[Holder, _Margin] = {}
         self._balance_reason: str | None = None
@@ -91,6 +93,7 @@ class Forgetting:
     def may_forget(self, holder: Holder, wei: int, blocks: int) -> bool:
         """Return whether a key may ignore a payment or refund for gas, in a shard's block number `blocks` since the start."""
         if holder in self._exact:
+            self.has_exact_fees = True
             return False
         margin = self._margins.setdefault(holder, _Margin())
         margin.charge_max = max(margin.charge_max, wei)

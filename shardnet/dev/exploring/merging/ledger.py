@@ -22,6 +22,7 @@ from shard.transactions.rlp import creation_address
 from shardnet.dev.exploring.merging.adapters import KnownAdapter, recognize
 from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.merging.jobs import Jobs, NewJob, read_new_job
+from shardnet.dev.exploring.model.footprints import Footprint
 
 _PRIME = 2**521 - 1
 """Far above any change of a word, so that no change counts as zero."""
@@ -54,6 +55,8 @@ class Ledger:
         """The addresses that may hold the content of a job in some state. Which of them do is forgotten too."""
         self.is_scheduling = False
         """Whether the search itself is listing or running jobs."""
+        self.footprint = Footprint()
+        """The accesses that the watch of arrivals has yet to review."""
         self._coinbase = coinbase
         self._uncounted = (JOB_RUNNER, coinbase)
         """The accounts of whose balances the digest only knows whether they are zero."""
@@ -86,8 +89,9 @@ class Ledger:
             if address in accounts.before:
                 self._note_creations(address, accounts)
                 digest = self._with_jobs(digest, adapter, accounts, forgotten)
-        changes = [_weight(word) * change for word, change in self._changes(accounts) if change and word not in forgotten]
-        return digest._replace(total=(digest.total + sum(changes)) % _PRIME)
+        changes = {word: change for word, change in self._changes(accounts) if change and word not in forgotten}
+        self.footprint.changes.update(changes)
+        return digest._replace(total=(digest.total + sum(_weight(word) * change for word, change in changes.items())) % _PRIME)
 
     def without_gas(
         self,

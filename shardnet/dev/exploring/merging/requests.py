@@ -15,6 +15,7 @@ def note_request(ledger: Ledger, method: str, arguments: Sequence[object]) -> No
     forgetting = ledger.forgetting
     address = _address_in(arguments)
     ledger.note_use(address)
+    ledger.footprint.requests.add((method, address))
     if method == "debug_traceTransaction":
         forgetting.remember_all("a step or check traces a transaction, as the kits do after a mined transaction has reverted")
     elif method == "eth_getBalance" and address is not None:

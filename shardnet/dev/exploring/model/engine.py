@@ -131,6 +131,8 @@ class _GuardedState(FastState):
             self._calls.note_address(address, accessor)
 
     def note_slot(self, address: bytes, slot: int) -> None:
+        if self.ledger is not None:
+            self.ledger.footprint.slots.add((address, slot))
         if address == OUTBOX:  # It only extends its own hashes, and shows them to nobody.
             self._has_read_terms |= 0 <= slot - OUTBOX_CONTRACT.slots["terms"] <= self.shard_count
         else:
@@ -196,4 +198,6 @@ class ModelEngine(FastEngine):
             raise Unsupported("a contract reads block.prevrandao, whose random values cannot be searched")
         if read.opcode == Op.BALANCE and self.ledger is not None:
             self.ledger.forgetting.remember_balance((self._shard, read.address), "a contract reads the balance of")
+        if self.ledger is not None:
+            self.ledger.footprint.block_reads.add((read.opcode, read.address))
         self._observer(read)

@@ -55,6 +55,8 @@ SUMMARIES_MAX = 256
 DIGEST_BYTES = 1000
 """Memory of a version's `Digest` besides its jobs."""
 JOB_BYTES = 150
+ATTEMPT_SECONDS = 0.05
+"""Time limit of a job on the event loop. With a lower limit, a busy machine would abort and repeat many gas estimates."""
 
 
 class Origin(NamedTuple):
@@ -118,7 +120,7 @@ class ModelShard:
             executor.store, engine, parameters, origin.number, small(executor.head().genesis_supply), executor.crashes
         )
         self._reference = ShardReference.decode(origin.next_block.reference)
-        self._attempts = Attempts()
+        self._attempts = Attempts(ATTEMPT_SECONDS)
         self._gate = Gate(CALL_DEADLINE_MS, self._attempts.clock)
         self._handlers = Handlers()
         add_reads(self._handlers, executor, self._gate)
