@@ -43,7 +43,6 @@ from shardnet.dev.network import DevNetwork
 REQUESTS_RECORDED_MAX = 10_000
 """Maximum number of requests of one step or check in which the search looks for mistakes."""
 _MASKS = [bloom_bits(topic) for topic in TOPICS]
-_LIMIT_METRICS = {"states": "search_states_max", "time": "search_seconds_max", "memory": "search_megabytes_max"}
 _LOG = logging.getLogger("shardnet.dev")
 
 
@@ -196,8 +195,12 @@ class Session:
         finally:
             self.search = None
         await self.conversation.wait_for_kit()
-        if ending in _LIMIT_METRICS:
-            network.metrics.limit_hit(_LIMIT_METRICS[ending])
+        if ending == "states":
+            network.metrics.limit_hit("search_states_max")
+        elif ending == "time":
+            network.metrics.limit_hit("search_seconds_max")
+        elif ending == "memory":
+            network.metrics.limit_hit("search_megabytes_max")
         codes = {}
         for target, has_succeeded in search.moves.tally.targets.items():
             if not has_succeeded:

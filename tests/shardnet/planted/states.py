@@ -20,7 +20,6 @@ from tests.shardnet.planted.bugs import BUGS, compile_into, deploy
 from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
 from tests.shardnet.tokens.project import EXAMPLE, create_project
 
-OPTIONS = {"search": "states", "merge_adapter_states": True, "delay_arrivals": True, "seconds_max": 3600}
 APPLICATIONS = [*BUGS, *FAILURE_BUGS]
 EXAMPLE_NAME = "example"
 
@@ -66,7 +65,7 @@ def planted(folder, names):
     wrong = []
     for name, is_mended in product(names, (False, True)):
         label = f"{name}, fixed" if is_mended else name
-        has_failed, _ = measure(label, folder, partial(planted_search, folder=folder, name=name, is_mended=is_mended), **OPTIONS)
+        has_failed, _ = measure(label, folder, partial(planted_search, folder=folder, name=name, is_mended=is_mended))
         if has_failed == is_mended:
             wrong.append(label)
     return wrong
@@ -85,7 +84,7 @@ def auction(folder, pairs):
     ratios = []
     for _ in range(pairs):
         _, delays = measure("example, delays", folder, example_search, search="delays", orders_max=100_000)
-        _, states = measure("example, states", folder, example_search, **OPTIONS)
+        _, states = measure("example, states", folder, example_search)
         ratios.append(states / delays)
     print(f"states / delays: {statistics.median(ratios):.3f} ({min(ratios):.3f} to {max(ratios):.3f})")
 

@@ -9,10 +9,9 @@ from shardnet.testing import OrderFailed, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.planted.bugs import BUGS, ROOT, compile_into, deploy
 from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
-from tests.shardnet.planted.states import OPTIONS
 
 pytestmark = [pytest.mark.release, pytest.mark.network]
-STATES = OPTIONS | {"orders_max": 1, "shrink": False}
+STATES = {"orders_max": 1, "shrink": False}
 STATE_COUNTS = {"Grants": 59_665, "Tickets": 21_355, "Market": 12_158, "Bridge": 19_636}
 STATE_COUNTS |= {"Fund": 8029, "Commands": 7624, "Vault": 7357, "Lender": 7460}
 """The counts with adapters equal those of a model of these applications without an EVM, and without moves for arrivals."""

@@ -6,7 +6,6 @@ stand-in. Code that reads one of them is refused.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any
@@ -28,7 +27,6 @@ from shard.engine.reference.tracing.tracer import FrameTracer
 from shard.engine.state.accounts import Accounts
 from shard.engines import replay_function
 from shard.operations import Operation, failure_slot
-from shard.system import receipt_of_log
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.calls import CallWatch
 from shardnet.dev.exploring.merging.ledger import Ledger
@@ -99,7 +97,6 @@ class _GuardedState(FastState):
         # An `eth_call` may name the system as its sender too.
         is_system_call = message.sender == SYSTEM_ADDRESS and message.storage_address in (OUTBOX, INBOX, *RINGS)
         self.recorder = None if is_system_call else self
-        self._has_read_terms = False
         if self.ledger is None or self.recorder is None:
             result = super().run_natively(message, context, is_mandatory, tracer)
         else:
@@ -107,9 +104,6 @@ class _GuardedState(FastState):
         if result is None:
             # py-evm's interpreter does not report what a contract reads.
             raise Unsupported("the native interpreter does not run on this machine, or a call exceeds its limits")
-        if self._has_read_terms and self.on_block_read is not None:
-            for caller in _quoting_callers(message, result):
-                self.on_block_read(BlockRead(self, Op.BASEFEE, caller, context.origin))
         return result
 
     def _run_watched(self, ledger: Ledger, message: Any, context: Any, is_mandatory: bool) -> Result | None:
@@ -133,24 +127,13 @@ class _GuardedState(FastState):
     def note_slot(self, address: bytes, slot: int) -> None:
         if self.ledger is not None:
             self.ledger.footprint.slots.add((address, slot))
-        if address == OUTBOX:  # It only extends its own hashes, and shows them to nobody.
-            self._has_read_terms |= 0 <= slot - OUTBOX_CONTRACT.slots["terms"] <= self.shard_count
-        else:
+        if address != OUTBOX:  # It only extends its own hashes, and shows them to nobody.
             require_real_word(address, slot, self.shard_count)
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
         if block_number > self.real_height:
             raise Unsupported("a contract reads the hash of a block")
         return super().get_ancestor_hash(block_number)
-
-
-def _quoting_callers(message: Any, result: Result) -> list[bytes]:
-    """Return the accounts that have called Outbox more often than they have sent a message, as one does for a fee's quote."""
-    calls = Counter({caller: count for caller, callee, count, _ in result.calls if callee == OUTBOX})
-    if message.storage_address == OUTBOX:
-        calls[message.sender] = 1
-    sent = Counter(receipt.sender for log in result.logs if (receipt := receipt_of_log(log, 0)) is not None)
-    return list(calls - sent)
 
 
 class ModelEngine(FastEngine):

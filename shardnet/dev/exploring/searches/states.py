@@ -132,10 +132,11 @@ class StateSearches:
 
     def _confirm(self, moves: Sequence[Move], report: Report, *, advances_clock: bool) -> Order:
         """Replay an order that fails in the model. If it passes, try it with the model's equal timestamps too."""
-        order = self._replay(moves, Conditions(report.delays_arrivals))
+        delays_arrivals = report.delayed_because is not None
+        order = self._replay(moves, Conditions(delays_arrivals))
         if order.failure or advances_clock:
             return order
-        return self._replay(moves, Conditions(report.delays_arrivals, has_equal_times=True))
+        return self._replay(moves, Conditions(delays_arrivals, has_equal_times=True))
 
     def _replay(self, moves: Sequence[Move], conditions: Conditions) -> Order:
         self._summary.orders += 1
@@ -172,6 +173,8 @@ class StateSearches:
         lines = [f"The search is incomplete, so nothing is proven: {', '.join(ways)}."]
         if report.unmerged_because:
             lines.append(f"States with adapters could not merge fully, because {printable(report.unmerged_because)}.")
+        elif report.delayed_because:
+            lines.append(f"The arrivals of adapters' messages multiply the states, because {printable(report.delayed_because)}.")
         return lines
 
     def _futile_work(self, reports: Sequence[Report]) -> Iterator[str]:

@@ -25,8 +25,6 @@ class Deliveries:
         self._stage = stage
         self._plan = plan
         self._effects: dict[object, Effect | None] = {}
-        self.has_hurried_arrival = False
-        """Whether a standard's message has arrived without a move of its own, in a search that does not cover other times of arrival."""
 
     def failures_of(self, message: Message) -> list[str]:
         """Return the failures that a real network may cause. An adapter's standard delivers its messages in the end."""
@@ -56,7 +54,6 @@ class Deliveries:
             for message in leading:
                 effect = await self.effect(world, message, role="early")
                 assert effect is not None, "only a forced failure can be impossible"
-                self.has_hurried_arrival |= not self._plan.delay_arrivals and self._is_carrier(message) and is_part(message.data)
                 world = world.without(message).after(effect)
                 jobs += effect.jobs
         raise Unsupported("the adapters send each other messages without end")

@@ -18,6 +18,13 @@ from shardnet.dev.exploring.merging.requests import note_request
 from shardnet.dev.exploring.model.methods import NETWORK_FIELDS, READS, WRITES
 from shardnet.dev.exploring.model.network import ModelNetwork
 
+_HINTS = {
+    "setNextBlockTimestamp": ", instead of evm_increaseTime",
+    "setTime": ", instead of evm_increaseTime",
+    "getCrossShardTransaction": ", as jobs() does while an arrival is delayed",
+}
+"""Completes the refusal of a method, by its name without the prefix."""
+
 
 class Request(NamedTuple):
     """A JSON-RPC request to a shard."""
@@ -85,8 +92,8 @@ class ModelServer:
         if request.shard == len(self._contexts):
             raise Unsupported(f"a step or check calls {request.method} on the beacon chain")
         if request.method not in READS and request.method not in WRITES:
-            is_timing = request.method.endswith(("_setNextBlockTimestamp", "_setTime"))
-            raise Unsupported(f"a step or check calls {request.method}{', instead of evm_increaseTime' if is_timing else ''}")
+            hint = _HINTS.get(request.method.partition("_")[2], "")
+            raise Unsupported(f"a step or check calls {request.method}{hint}")
         if (ledger := self._shards[request.shard].ledger) is not None:
             note_request(ledger, request.method, arguments)
         handler = self._methods[request.method].handler

@@ -26,8 +26,8 @@ class Report(NamedTuple):
     failed_outcomes: int
     failures: list[list[Move]]
     """An order for each failed assertion, smallest first. It ends with the failing move, or before the recovery."""
-    delays_arrivals: bool
-    """Whether the arrivals of adapters' messages are among those moves."""
+    delayed_because: str | None
+    """Why the arrivals of adapters' messages are among those moves, or None if they are not."""
     depends_on_time: bool
     """Whether an advancing clock could change an outcome."""
     time_readers: str
@@ -41,8 +41,6 @@ class Report(NamedTuple):
     """The same for the steps that have ever changed something, reverted or failed."""
     unmerged_because: str | None
     """Why the keys have forgotten less than the plan allows."""
-    delays_arrivals: bool
-    """Whether the moves of the orders include the arrivals of adapters' messages."""
 
 
 def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Mapping[Target, bytes], abis: Abis) -> Report:
@@ -55,7 +53,6 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         outcomes=len(walk.outcomes),
         failed_outcomes=walk.failed_outcomes,
         failures=_smallest(walk.failures.values()),
-        delays_arrivals=search.delays_arrivals,
         depends_on_time=readers.has_time_readers,
         time_readers=readers.describe(Dependence.TIME, abis),
         assumptions=list(_assumptions(search, readers, abis)),
@@ -64,7 +61,7 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         succeeded_steps=[(step.user, step.step) for step in tally.succeeded_steps],
         busy_steps=[(step.user, step.step) for step in tally.busy_steps],
         unmerged_because=search.forgetting.reason,
-        delays_arrivals=search.delays_arrivals,
+        delayed_because=search.delayed_because,
     )
 
 
