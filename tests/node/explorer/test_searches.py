@@ -10,14 +10,14 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ROOT = Path(__file__).parents[3]
 PAGING = {"node/explorer/static/lib/log_search.js", "shardnet/client/logs.py"}
-SINGLE_BLOCKS = {"shardnet/kit/src/job-records.js", "shardnet/kit/src/order-nonces.js", "shardnet/testing/orders/ordered.py"}
+SINGLE_BLOCKS = {"shardnet/kit/src/job-records.js", "shardnet/dev/exploring/chains/ordered.py"}
 """Files that request the logs of one block, which no limit applies to."""
 NAMING = {"node/explorer/static/lib/rpc.js", "shardnet/client/rpc.py"}
 """Files that only name the method."""
 
 
 def test_clients_search_logs_only_through_the_paging_readers():
-    folders = [FOLDER, *(ROOT / "shardnet" / name for name in ("apps", "cli", "client", "cluster", "kit/src", "testing"))]
+    folders = [FOLDER, *(ROOT / "shardnet" / name for name in ("apps", "cli", "client", "cluster", "dev/exploring/chains", "kit/src", "testing"))]
     sources = [path for folder in folders for path in folder.rglob("*") if path.suffix in (".py", ".js")]
     calling = {path.relative_to(ROOT).as_posix() for path in sources if '"eth_getLogs"' in path.read_text()}
     assert calling == PAGING | SINGLE_BLOCKS | NAMING, "use read_logs in Python, and newestLogs or LogFeed in the explorer"

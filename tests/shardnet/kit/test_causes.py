@@ -10,8 +10,8 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.client.traces.mined import DEPTH_MAX
+from shardnet.dev.exploring.report.trees import TREES_MAX
 from shardnet.testing import Network, OrderFailed, Progress, Step
-from shardnet.dev.exploring.chains.activity import TREES_MAX
 from tests.shardnet.kit.test_orders import DAY, FEE, lost_update, network, project, shared
 from tests.shardnet.kit.test_project import run
 
@@ -83,7 +83,7 @@ def test_order_that_does_not_fail_again_is_reported_and_not_kept(network: Networ
     results = iter([False, True])
     before = network.shards[0].balance(network.accounts[1])
     users = {"alice": [Step("pays", lambda: network.shards[0].send(network.accounts[1], value=1))]}
-    assert "did not fail when it ran again" in report_of(network, users, lambda: next(results), keep=True)
+    assert "did not fail when it ran again" in report_of(network, users, lambda: next(results), search="delays", keep=True)
     assert network.shards[0].balance(network.accounts[1]) == before
 
 
@@ -102,16 +102,14 @@ def test_only_a_step_that_never_sends_gets_a_caution(network: Network) -> None:
     home = network.shards[0]
     to = "0x" + "77" * 20
     users = {
-        "alice": [Step("pays", lambda: home.send, shard=0)],
+        "alice": [Step("pays", lambda: None, shard=0)],
         "bob": [Step("pays first", lambda: home.balance(to) or home.send(to, value=1), shard=0)],
         "carol": [Step("pays", lambda: home.send(to, value=1), shard=0)],
         "clock": [Step("moves a day", lambda: home.rpc("evm_increaseTime", DAY))],
     }
-    cautions = network.explore(users, lambda: True).summary.splitlines()[1:]
-    assert cautions == [
-        "In every order, alice pays, which sends no transaction: check that the step calls its function",
-        'The step "alice pays" returns a function, which never runs: call that function.',
-    ]
+    for search in ("states", "delays"):
+        cautions = [line for line in network.explore(users, lambda: True, search=search).summary.splitlines() if "failed." not in line]
+        assert cautions == ["In every order, alice pays, which sends no transaction: check that the step calls its function"]
     assert "  1. dave waits  [sent no transaction]\n" in report_of(network, {"dave": [Step("waits", lambda: None)]}, lambda: False)
 
 

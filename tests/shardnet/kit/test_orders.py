@@ -1,4 +1,4 @@
-"""Three planted bugs pass an ordinary test and fail a search. The project is that of `shardnet init`, with the contracts of planted/."""
+"""Planted bugs pass an ordinary test and fail a search. The project is that of `shardnet init`, with the contracts of planted/."""
 
 import os
 import shutil
@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -41,8 +42,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (folder / "test" / "Counter.t.sol").unlink()
     shutil.copy(planted / "Planted.sol", folder / "src")
     shutil.copy(planted / "planted.test.js", folder / "test")
-    shutil.copy(planted / "ledger.test.js", folder / "test")
-    shutil.copy(planted / "reports.js", folder)
+    shutil.copy(planted / "progress.test.js", folder / "test")
     for name, edits in {"Losing": LOST_UPDATE, "Silent": KNOWN_ERROR_ONLY}.items():
         source = (folder / "src" / "Counter.sol").read_text()
         for right, wrong in edits.items():
@@ -97,7 +97,7 @@ def missed_deadline(network: Network, is_repaired: bool) -> Case:
     ("case", "evidence"),
     [
         (double_withdrawal, "shard 1 receives the call from line 1  ["),
-        pytest.param(lost_update, "Ran 4 orders (all that are distinct), and 2 failed.", marks=pytest.mark.release),
+        pytest.param(lost_update, "Searched 24 states (every order) with 3 outcomes, and 2 failed.", marks=pytest.mark.release),
         (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late  ["),
     ],
 )
@@ -122,18 +122,32 @@ def test_exploring_message_orders_finds_a_bug_that_an_ordinary_test_misses(
     assert network.explore(*repaired, replay=found.value.replay).orders == 1
 
 
+def test_default_search_finds_a_seat_that_is_sold_twice(network: Network) -> None:
+    here, there = network.deploy_everywhere("Seats").on
+
+    def steps(user: str) -> list[Step]:
+        names = enumerate(("registers", "confirms", "buys"), 1)
+        return [Step(name, partial(here.write.act, stage, value=FEE, sender=user), shard=0) for stage, name in names]
+
+    users = {"alice": steps(network.accounts[1]), "bob": steps(network.accounts[2])}
+    with pytest.raises(OrderFailed) as found:
+        network.explore(users, lambda: there.read.sold() <= 1, shrink=False)
+    assert {"alice buys", "bob buys"} < set(found.value.lines)
+    assert found.value.exploration.is_complete
+
+
 def test_exploring_message_orders_reports_the_shortest_one_that_breaks_the_invariant(network: Network) -> None:
     on = network.deploy_everywhere("out/Counter.sol/Counter.json", [10]).on
     users = {"alice": [Step("adds", lambda: on[0].write.addOn(1, 3, value=FEE))], "bob": [Step("waits", lambda: None)]}
     with pytest.raises(OrderFailed) as found:
-        network.explore(users, lambda: True, always=lambda: on[1].read.total() == 0)
+        network.explore(users, lambda: True, always=lambda: on[1].read.total() == 0, search="random")
     assert (found.value.replay, found.value.exploration.orders) == ("alice,0>1", 3)
 
 
 def test_message_order_summary_reports_reaching_the_order_limit_and_steps_that_always_revert(network: Network) -> None:
     case = lost_update(network, True)
-    assert network.explore(*case, orders_max=3).summary.startswith("Ran 3 orders (not all: ")
-    assert network.explore(*case, orders_max=4).is_complete
+    assert network.explore(*case, search="random", orders_max=3).summary.startswith("Ran 3 orders (not all: ")
+    assert network.explore(*case, search="random", orders_max=4).is_complete
     assert network.explore(*double_withdrawal(network, True)).summary.endswith("alice withdraws, which reverts: NoCredit(0)")
 
 
@@ -143,9 +157,12 @@ def test_summary_names_a_call_that_always_fails_and_a_report_names_functions(net
     def adds(amount: int) -> list[Step]:
         return [Step("adds", lambda: on[0].write.addOn(1, amount, value=FEE), shard=0)]
 
-    summary = network.explore({"alice": adds(11)}, lambda: True).summary
+    summary = network.explore({"alice": adds(11)}, lambda: True, search="delays").summary
     assert summary.endswith('failed.\nIn every order, the call of add from "alice adds" fails on shard 1: OverLimit(11, 10)')
-    assert "In every order" not in network.explore({"alice": adds(6), "bob": adds(6)}, lambda: True).summary
+    summary = network.explore({"alice": adds(11)}, lambda: True).summary
+    assert "failed.\nIn every order that sends it, the call of add to Counter " in summary
+    for search in ("states", "delays"):
+        assert "In every order" not in network.explore({"alice": adds(6), "bob": adds(6)}, lambda: True, search=search).summary
     with pytest.raises(OrderFailed) as found:
         network.explore({"alice": adds(11)}, lambda: False)
     assert "OverLimit(11, 10)  [add]\n  3. shard 0 receives the result from line 2  [the call failed]\n" in str(found.value)
@@ -181,14 +198,9 @@ def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
     assert "# pass 10\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 
 
-def with_search_over_states(project: Path, file: str) -> str:
-    """Return the text of one of the template's test files, changed to use `search="states"`."""
-    return (project / "test" / file).read_text().replace('"delays"', '"states"')
-
-
 def run_on_counters(project: Path, *selection: str) -> str:
     """Copy the template's pytest file for the correct counter and both faulty ones. Run the selected tests, and return the output."""
-    tests = with_search_over_states(project, "test_counter.py")
+    tests = (project / "test" / "test_counter.py").read_text()
     for name in COUNTERS:
         (project / "test" / f"test_{name}_copy.py").write_text(tests.replace('"Counter"', f'"out/{name}.sol/Counter.json"'))
     command = (sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", *selection)
@@ -197,16 +209,15 @@ def run_on_counters(project: Path, *selection: str) -> str:
 
 @pytest.mark.release
 def test_template_passes_the_search_over_states_and_each_bug_fails_one_test(project: Path) -> None:
-    (project / "test" / "states.test.js").write_text(with_search_over_states(project, "counter.test.js"))
-    assert run(project, "node", "--test", "test/states.test.js").count("(every order)") == 2
+    assert run(project, "node", "--test", "test/counter.test.js").count("(every order)") == 2
     output = run_on_counters(project, *(f"test/test_{name}_copy.py" for name in COUNTERS))
     assert "2 failed, 10 passed" in output, output
     assert all(f"FAILED {test}" in output for test in FAILING_TESTS), output
 
 
 def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -> None:
-    tests = with_search_over_states(project, "test_counter.py")
-    in_viem = with_search_over_states(project, "counter.test.js")
+    tests = (project / "test" / "test_counter.py").read_text()
+    in_viem = (project / "test" / "counter.test.js").read_text()
     output = run_on_counters(project, *FAILING_TESTS)
     assert all(f"FAILED {test}" in output for test in FAILING_TESTS), output
     guide = (ROOT / "docs" / "guide" / "message-orders.md").read_text()
@@ -237,11 +248,12 @@ def test_shrinking_leaves_out_a_step_with_its_message(network: Network) -> None:
 
 
 EXPLORES = """
-from tests.shardnet.testing.ledger import Ledger
+import os
+from shardnet.testing import Step, connect
 
 def test_explores():
-    ledger = Ledger()
-    ledger.explore({user: [ledger.sets(user, lambda _: 1)] for user in "ab"}, lambda: True)
+    network = connect(os.environ["NETWORK_URL"])
+    network.explore({"alice": [Step("pays", lambda: network.shards[0].send(network.accounts[1]))]}, lambda: True)
 
 if __name__ == "__main__":
     test_explores()
@@ -276,16 +288,19 @@ def in_terminal(folder: Path, *command: str, **variables: str) -> tuple[str, str
 
 
 @pytest.mark.parametrize(
-    "command", [(sys.executable, "-m", "pytest", "test_explores.py"), ("node", "--test", "test/ledger.test.js")], ids=["pytest", "node"]
+    "command", [(sys.executable, "-m", "pytest", "test_explores.py"), ("node", "--test", "test/progress.test.js")], ids=["pytest", "node"]
 )
-def test_progress_reaches_the_terminal_past_a_test_runner_and_stays_out_of_logs(project: Path, command: tuple[str, ...]) -> None:
+def test_progress_passes_a_test_runner_and_stays_out_of_logs(
+    network: Network, project: Path, command: tuple[str, ...]
+) -> None:
     (project / "test_explores.py").write_text(EXPLORES)
-    shown, output = in_terminal(project, *command)
-    assert "explore: ran 1 of at most 100 orders" in shown
+    shown, output = in_terminal(project, *command, NETWORK_URL=network.url)
+    assert "explore: ran 0 of at most 4 orders" in shown
     assert shown.endswith("\x1b[K")
     assert "explore: " not in output
-    assert in_terminal(project, *command, CI="true")[0] == ""
+    assert in_terminal(project, *command, NETWORK_URL=network.url, CI="true")[0] == ""
 
 
-def test_script_whose_output_is_redirected_shows_no_progress(tmp_path: Path) -> None:
-    assert in_terminal(tmp_path, sys.executable, "-c", EXPLORES) == ("", "Ran 2 orders (all that are distinct), and none failed.\n")
+def test_script_whose_output_is_redirected_shows_no_progress(network: Network, tmp_path: Path) -> None:
+    shown, output = in_terminal(tmp_path, sys.executable, "-c", EXPLORES, NETWORK_URL=network.url)
+    assert (shown, output) == ("", "Searched 2 states (every order) with 1 outcome, and none failed.\n")

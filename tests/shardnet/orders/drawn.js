@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { connect } from "shardnet-kit";
 
-const { url, app, watched, cases } = JSON.parse(readFileSync(process.argv[2], "utf8"));
+const { url, app, watched, cases } = JSON.parse(readFileSync("argument.json", "utf8"));
 const network = await connect(url);
 const outcomes = [];
 for (const { data, value, failures } of cases) {

@@ -1,10 +1,11 @@
-"""The steps and checks that cases.json names. shop.js has the same ones."""
+"""The steps and checks that the JSON files in this folder name."""
 
 import json
 from itertools import count
 from pathlib import Path
 
 from primitives.dev_accounts import COIN
+from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.abis import Contract
 from shardnet.testing import Network, Step
@@ -26,10 +27,13 @@ STAMP = "0x" + "aa" * 20
 """A contract that stores the time in slot 0, and the seconds since its previous call in slot 1."""
 ASSERTING = "0x" + "ab" * 20
 """A contract that fails like a Solidity `assert`."""
+MAILBOX = "0x" + "ac" * 20
+"""A contract that logs a message as Hyperlane's mailbox does. Nothing relays it."""
 REVERTING = Contract("Reverting", (), "5f5ffd")
 """A contract whose constructor reverts."""
 _OUTBOX = "0x" + OUTBOX.hex()
 _TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(SINK[2:]))
+_ASSERTING_CALL = OUTBOX_CONTRACT.encode_call("send", 1, bytes.fromhex(ASSERTING[2:]), 0, 100_000, bytes.fromhex(SINK[2:]), b"")
 
 
 class Shop:
@@ -38,12 +42,14 @@ class Shop:
     def __init__(self, network: Network) -> None:
         self.network = network
         self.on = network.deploy_everywhere(TICKETS).on
-        self.endpoint = network.adapter("layerzero")
+        self.endpoint = network.adapter("layerzero", strict=False)
         self.eid = self.endpoint.ids[1]
         for address, code in {SINK: "0x60443614155f5260205ff3", COUNTING_SINK: "0x60015f5260205ff3", REJECTING_SINK: "0x5f5ffd"}.items():
             network.shards[1].rpc("anvil_setCode", address, code)
         network.shards[0].rpc("anvil_setCode", STAMP, "0x5f544203600155425f55")
-        network.shards[0].rpc("anvil_setCode", ASSERTING, "0x634e487b715f5260016020526024601cfd")
+        network.shards[0].rpc("anvil_setCode", MAILBOX, f"0x60017f{keccak256(b'DispatchId(bytes32)').hex()}5f5fa2")
+        for shard in network.shards:
+            shard.rpc("anvil_setCode", ASSERTING, "0x634e487b715f5260016020526024601cfd")
 
     def gap(self) -> int:
         return int(self.network.shards[0].rpc("eth_getStorageAt", STAMP, "0x1", "latest"), 16)
@@ -95,6 +101,9 @@ class Shop:
             "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
             "asserts if bob has paid": (lambda: network.shards[0].send(ASSERTING, sender=sender) if has_bob_paid() else pay(), 0),
             "asserts that time has passed": (lambda: pay() if self.gap() else network.shards[0].send(ASSERTING, sender=sender), 0),
+            "sends a call that asserts": (lambda: network.shards[0].send(_OUTBOX, _ASSERTING_CALL, value=COIN, sender=sender), 0),
+            "sends a job that asserts": (lambda: send(ASSERTING, ORDERED_OPTIONS[:-4]), 0),
+            "dispatches": (lambda: network.shards[0].send(MAILBOX, sender=sender), 0),
             "deploys": (lambda: network.deploy(TICKETS, shard=0, salt=9, sender=sender), None),
             "deploys badly if bob has paid": (lambda: network.deploy(REVERTING, shard=0) if has_bob_paid() else pay(), None),
             "creates badly if bob has paid": (lambda: network.create(REVERTING, shard=0) if has_bob_paid() else pay(), None),
@@ -137,8 +146,10 @@ class Shop:
             "fails, then reverts the network": fail_then_revert,
         }[name]
 
-    def explore(self, case: dict, **options):
+    def explore(self, case: dict, runner=None, **options):
+        """Run a case with further options. `runner` takes the place of the network."""
         users = {user: [self.step(name, at) for name in names] for at, (user, names) in enumerate(case["users"].items())}
         invariant = self.check(case.get("invariant", "passes"))
         options |= {"recover": [self.step(name, 0) for name in case.get("recover", ())]}
-        return self.network.explore(users, invariant, always=self.check(case.get("always")), **options | case.get("options", {}))
+        always = self.check(case.get("always"))
+        return (runner or self.network).explore(users, invariant, always=always, **case.get("options", {}) | options)

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 import pytest
 
 from shardnet.dev.exploring.chains.forced import variants
-from shardnet.dev.exploring.searches.schedules import serial_moves
 from shardnet.dev.exploring.searches.sampling import DelaySearch, RandomSearch
+from shardnet.dev.exploring.searches.schedules import serial_moves
 from tests.shardnet.orders.models import FailingWorld
 
 PAIR = {"a": 1, "b": 1}

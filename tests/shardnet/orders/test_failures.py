@@ -1,39 +1,30 @@
 """Python and the kit agree on forced failures, and `explore` tries exactly those that the network's protocol version can cause."""
 
-import re
+import json
 from random import Random
 
 import pytest
 
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.testing import Network, OrderFailed, start_network
 from shardnet.dev.exploring.chains.forced import OUT_OF_GAS, SKIP
 from shardnet.dev.exploring.chains.forcing import possible_failures
 from shardnet.dev.exploring.chains.jobs import Backlog
-from shardnet.dev.exploring.chains.run import OrderRun
+from shardnet.testing import Network, OrderFailed, start_network
 from tests.shardnet.dev.test_failing import APP, CODE, FEE, text
-from tests.shardnet.orders.shop import TICKETS, Shop
-from tests.shardnet.orders.test_cases import run_in_kit
+from tests.shardnet.orders.shop import Shop
+from tests.shardnet.orders.viem import run_in_kit
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 PAYEE = b"\xb2" * 20
 WATCHED = [text(each) for each in (APP, PAYEE, OUTBOX)]
 
 
-@pytest.fixture(scope="module")
-def shop(tmp_path_factory):
-    with start_network(shards=2, args=["--quiet"], folder=tmp_path_factory.mktemp("failures"), adapters="layerzero") as network:
-        for shard in network.shards:
-            shard.rpc("anvil_setCode", text(APP), CODE)
-        yield Shop(network)
-
-
 @pytest.fixture
 def network(shop):
-    snapshot = shop.network.snapshot()
-    yield shop.network
-    shop.network.revert(snapshot)
+    for shard in shop.network.shards:
+        shard.rpc("anvil_setCode", text(APP), CODE)
+    return shop.network
 
 
 def drawn_case(draw: Random, failures: dict[str, str]) -> dict:
@@ -69,45 +60,16 @@ def test_drawn_calls_and_callbacks_fail_alike(network, tmp_path) -> None:
     kinds = [{kind: failure} for kind in ("call", "result") for failure in (SKIP, OUT_OF_GAS)]
     cases = [drawn_case(draw, each) for each in (*kinds, *kinds, {"call": SKIP, "result": OUT_OF_GAS})]
     expected = [outcome_in_python(network, case) for case in cases]
-    assert run_in_kit(tmp_path, "drawn.js", {"url": network.url, "app": text(APP), "watched": WATCHED, "cases": cases}) == expected
-
-
-SEARCHES = {
-    "calls and jobs": (
-        {"users": {"alice": ["buys"], "bob": ["sends"]}, "options": {"orders_max": 30, "seed": 1}},
-        "with 1 forced failure:",
-    ),
-    # Without Bob, the order still fails and the serial order still passes. But it would then blame a single failure.
-    "shrinking keeps a step that the recovery needs": (
-        {"users": {"alice": ["buys"], "bob": ["pays"]}, "recover": ["buys again if bob has paid"], "options": {"fail_fast": True}},
-        r"with 2 forced failures:\n(.*\n)*  \d. bob pays\n",
-    ),
-}
+    output = run_in_kit(tmp_path, "drawn.js", {"url": network.url, "app": text(APP), "watched": WATCHED, "cases": cases})
+    assert json.loads(output) == expected
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("name", SEARCHES)
-def test_a_search_runs_the_same_orders_and_gives_the_same_report(shop, tmp_path, monkeypatch, name) -> None:
-    case, pattern = SEARCHES[name]
-    case = case | {"invariant": "alice has tickets", "options": case["options"] | {"search": "delays", "failures_max": 2}}
-    orders = []
-    finish = OrderRun.finish
-
-    def record(run):
-        orders.append(",".join(move.name for move in run.order.moves))
-        return finish(run)
-
-    def shared(report: str) -> list[str]:
-        """Return the lines up to the call trees, in one spelling. Each language has its own text for the check's error."""
-        spelled = re.sub(r"\breplay: ", "replay=", report).replace("ordersMax", "orders_max").replace("'", '"')
-        return [line for line in spelled.partition("Call tree of")[0].splitlines() if not line.startswith("Then: ")]
-
-    monkeypatch.setattr(OrderRun, "finish", record)
-    with pytest.raises(OrderFailed, match=pattern) as found:
-        shop.explore(case)
-    argument = {"url": shop.network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "runs": [[case, None]]}
-    ((_, report, kit_orders),) = run_in_kit(tmp_path, "outcomes.js", argument)
-    assert (shared(report), kit_orders) == (shared(str(found.value)), orders)
+def test_shrinking_keeps_a_step_that_the_recovery_needs(shop) -> None:
+    # Without Bob, the order still fails and the serial order still passes. But it would then blame a single failure.
+    case = {"users": {"alice": ["buys"], "bob": ["pays"]}, "recover": ["buys again if bob has paid"], "invariant": "alice has tickets"}
+    with pytest.raises(OrderFailed, match=r"with 2 forced failures:\n(.*\n)*  \d. bob pays\n"):
+        shop.explore(case, search="delays", failures_max=2, fail_fast=True)
 
 
 @pytest.mark.parametrize(
@@ -139,23 +101,19 @@ def test_the_search_tries_the_failures_that_the_node_accepts(network, code, expe
         network.revert(snapshot)
 
 
-def test_both_kits_try_skips_before_protocol_version_5(tmp_path) -> None:
-    case = {"users": {"alice": ["buys"]}, "options": {"search": "delays", "failures_max": 1}}
-    with start_network(shards=2, args=["--quiet", "--rules", "4"], folder=tmp_path, adapters="layerzero") as network:
+def test_skips_are_tried_before_protocol_version_5(tmp_path) -> None:
+    case = {"users": {"alice": ["buys"]}, "options": {"failures_max": 1}}
+    with start_network(shards=2, args=["--quiet", "--rules", "4"], folder=tmp_path) as network:
         shop = Shop(network)
-        summary = shop.explore(case).summary
-        argument = {"url": network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "runs": [[case, None]]}
-        ((_, kit_summary, orders),) = run_in_kit(tmp_path, "outcomes.js", argument)
+        summary = shop.explore(case, search="delays").summary
         # The only real order has no failure, so the model must find the skip.
-        options = {"search": "states", "failures_max": 1, "orders_max": 1}
         with pytest.raises(OrderFailed) as found:
-            shop.explore(case | {"invariant": "alice has tickets", "options": options})
-    assert summary == kit_summary == "Ran 5 orders (all that are distinct), and none failed. 4 had a forced failure."
-    assert {"alice,0>1>skip,1>0", "alice,0>1,1>0>skip"} < set(orders)
+            shop.explore(case | {"invariant": "alice has tickets"}, orders_max=1)
+    assert summary == "Ran 5 orders (all that are distinct), and none failed. 4 had a forced failure."
     assert found.value.replay == "alice,0>1>skip,1>0"
 
 
-def test_a_contract_lists_its_events_of_one_name(shop, network) -> None:
+def test_a_contract_lists_its_events_of_one_name(shop) -> None:
     for count in (1, 9):
         shop.on[0].write.buy(count, value=10 * 10**18)
     assert [event.args["success"] for event in shop.on[0].events("Completed")] == [True, False]

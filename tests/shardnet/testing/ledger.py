@@ -1,13 +1,52 @@
-"""A stand-in for a network, for tests of `explore` that need no messages. Mirrors tests/shardnet/kit/planted/ledger.test.js."""
+"""Runs the search of `explore` in the test's own process, and has a stand-in for a network, for tests that need no messages."""
 
 from collections import Counter
 from collections.abc import Callable
-from types import SimpleNamespace
+from contextlib import nullcontext
+from itertools import count
 from typing import Any
 
+from shardnet.client.explore_protocol import VERSION, Scenario, Task, User
+from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.explore import Exploration
+from shardnet.dev.exploring.kit import Performed
 from shardnet.testing import Reverted, Step
-from shardnet.testing.orders import Exploration, explore
-from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX, StateOptions
+from shardnet.testing.explore.session import _conclude, _listed
+from shardnet.testing.explore.tasks import Tasks
+
+
+class DirectHost:
+    """A `Host` that calls the Python kit directly. It has no model, so it can only sample."""
+
+    allows_skips = False
+    equal_times = nullcontext
+
+    def __init__(self, clients, shards=()) -> None:
+        """`clients` are for the search, and `shards` are for the kit's names."""
+        self.shards = clients
+        self._kit_shards = shards
+        self._numbers = count(1)
+
+    def perform(self, task: Task) -> Performed:
+        number = next(self._numbers)
+        return Performed(number, self._tasks.answer(number, task), [])
+
+    def show(self, progress: str) -> None:
+        pass
+
+    def search_states(self, plan, judge):
+        raise Unsupported("this host has no model")
+
+    def unrelayed(self) -> list[str]:
+        return []
+
+    def explore(self, users: dict[str, list[Step]], invariant, *, always=None, recover=(), **options):
+        """Do as `Network.explore`, but leave it to the caller to restore the network."""
+        self._tasks = Tasks(self._kit_shards, [*users.values(), recover], {"invariant": invariant, "always": always}, str)
+        listed = tuple(User(user, _listed(steps)) for user, steps in users.items())
+        scenario = Scenario(VERSION, "python", listed, _listed(recover), always is not None, invariant is not None, options)
+        result = Exploration(scenario, self).run()
+        return _conclude(result, self._tasks.errors.get(result.cause))
 
 
 class Ledger:
@@ -19,9 +58,8 @@ class Ledger:
         self.state = Counter[str]()
         self.snapshots: list[Counter[str]] = []
         self.height = 0
-        self._rpc = SimpleNamespace(call=self.rpc)
 
-    def rpc(self, method: str, *params: Any) -> Any:
+    def call(self, method: str, *params: Any) -> Any:
         if method == "evm_snapshot":
             self.snapshots.append(self.state.copy())
             return len(self.snapshots) - 1
@@ -31,9 +69,7 @@ class Ledger:
             return hex(self.height)
         if method == "eth_getBlockByNumber":
             return {"timestamp": "0x0", "transactions": []}
-        results = {"dev_getIntervalMining": 0, "dev_beginExploring": {"id": 1}, "dev_endExploring": []}
-        results |= {"dev_heldMessages": [], "eth_call": "0x"}
-        return results.get(method, True)
+        return {"dev_heldMessages": [], "eth_call": "0x"}.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
         """Return a step that sets a number, or reverts if `value` returns None."""
@@ -46,9 +82,8 @@ class Ledger:
 
         return Step(f"sets {name}", run)
 
-    def explore(
-        self, users: dict[str, list[Step]], invariant: Callable[[], object], fail_fast: bool = False, **options: Any
-    ) -> Exploration:
-        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "shrink": True}
-        for_states = StateOptions(True, False, fail_fast, SECONDS_MAX, MEGABYTES_MAX, False, False)
-        return explore([self], users, invariant, for_states, **defaults | {"keep": False, "trace": str, "explorer": None} | options)
+    def explore(self, users: dict[str, list[Step]], invariant: Callable[[], object], search: str = "random", **options: Any):
+        try:
+            return DirectHost([self]).explore(users, invariant, search=search, **options)
+        finally:
+            self.state = Counter()

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from shardnet.testing import OrderFailed
-from shardnet.testing.orders.cautions import failing_messages
 from shardnet.dev.exploring.chains.records import Delivery, Order
+from shardnet.dev.exploring.report.cautions import failing_messages
+from shardnet.testing import OrderFailed
 from tests.e2e.harness import ROOT
 from tests.shardnet.kit.test_project import run
 from tests.shardnet.testing.ledger import Ledger
@@ -21,7 +21,7 @@ ledger = Ledger()
 users = {user: [ledger.sets(user, lambda _: 1)] for user in "ab"}
 
 def test_reverting():
-    ledger.explore({"a": [ledger.sets("x", lambda _: None)]}, lambda: True)
+    ledger.explore({"a": [ledger.sets("x", lambda _: None), ledger.sets("y", lambda _: 1)]}, lambda: True)
 
 def test_complete():
     ledger.explore(users, lambda: True)

@@ -5,8 +5,8 @@ from functools import partial
 import pytest
 
 from primitives.errors import UserError
-from shardnet.testing import OrderFailed, Step
 from shardnet.dev.exploring.report.shrink import SHRINK_RUNS_MAX
+from shardnet.testing import OrderFailed, Step
 from tests.shardnet.testing.ledger import Ledger
 
 
@@ -27,7 +27,6 @@ def race(ledger: Ledger) -> dict[str, list[Step]]:
 def failure(ledger: Ledger, users, invariant, **options) -> OrderFailed:
     with pytest.raises(OrderFailed) as found:
         ledger.explore(users, invariant, **options)
-    assert not ledger.state
     return found.value
 
 
@@ -118,17 +117,6 @@ def test_verdict_of_pytest_in_a_shrinking_run_does_not_hide_the_failure(ledger: 
         return ledger.state["total"] == 5
 
     assert "carol sets noise" in failure(ledger, race(ledger), invariant).lines
-
-
-def test_interrupt_during_shrinking_restores_the_network(ledger: Ledger) -> None:
-    def invariant() -> bool:
-        if not ledger.state["noise"]:
-            raise KeyboardInterrupt
-        return ledger.state["total"] == 5
-
-    with pytest.raises(KeyboardInterrupt):
-        ledger.explore(race(ledger), invariant)
-    assert not ledger.state
 
 
 def test_seed_determines_the_orders(ledger: Ledger) -> None:

@@ -52,3 +52,26 @@ contract Auction is ShardApp {
         counted += 1;
     }
 }
+
+/// Users register, confirm and buy the only seat. The bug: shard 0 counts a sale only in its callback. A random sample rarely gets so far.
+contract Seats is ShardApp {
+    mapping(address => uint256) public stage;
+    uint256 public sold;
+
+    function act(uint256 next) external payable {
+        require(stage[msg.sender] + 1 == next, "too early");
+        require(next < 3 || sold == 0, "sold out");
+        callShardWithCallback(1, address(this), abi.encodeCall(this.book, (msg.sender, next)), 0, msg.value, 100_000, 100_000);
+    }
+
+    function book(address user, uint256 next) external onlyTwin returns (address, uint256) {
+        if (next == 3) sold++;
+        return (user, next);
+    }
+
+    function onResult(bytes32, bool, bytes calldata data) internal override {
+        (address user, uint256 next) = abi.decode(data, (address, uint256));
+        stage[user] = next;
+        if (next == 3) sold++;
+    }
+}

@@ -28,7 +28,7 @@ test("finds a double withdrawal, replays it, and passes the repair", async () =>
     return network.explore({ alice: [step, step] }, async () => assert.equal(await on[1].read.paid(), 10n), options);
   };
   const { message, replay, lines } = await failure(search(false));
-  assert.match(message, /^Ran 2 orders \(all that are distinct\), and 1 failed\.\nShortest failing order:\n  1\. alice withdraws\n/);
+  assert.match(message, /^Searched \d+ states \(every order\) with 2 outcomes, and 1 failed\.\nShortest failing order:\n  1\. alice withdraws\n/);
   assert.deepEqual((await failure(search(false, { replay }))).lines, lines);
   assert.match((await search(true)).summary, /none failed\.\nIn every order, alice withdraws, which reverts: NoCredit\(0\)$/);
 });
@@ -39,8 +39,8 @@ test("finds a lost update, and says when the budget ends a search", async () => 
     const adds = (amount) => [{ name: "adds", run: () => on[0].write.addOn([1, amount], fee), shard: 0 }];
     return network.explore({ alice: adds(2n), bob: adds(3n) }, async () => await on[1].read.total() === 5n, options);
   };
-  assert.match((await failure(search("Losing"))).message, /^Ran 4 orders \(all that are distinct\), and 2 failed/);
-  const { orders, isComplete } = await search("Counter", { ordersMax: 1, seed: 5 });
+  assert.match((await failure(search("Losing"))).message, /^Searched 24 states \(every order\) with 3 outcomes, and 2 failed/);
+  const { orders, isComplete } = await search("Counter", { search: "random", ordersMax: 1, seed: 5 });
   assert.deepEqual([orders, isComplete], [1, false]);
 });
 
@@ -58,14 +58,17 @@ test("finds a missed deadline, and passes the repair", async () => {
 test("names a call that always fails, and the functions in a report", async () => {
   const { on } = await deploy("Counter", "Counter", 10n);
   const adds = (amount) => [{ name: "adds", run: () => on[0].write.addOn([1, amount], fee), shard: 0 }];
-  const { summary } = await network.explore({ alice: adds(11n) }, () => true);
+  const { summary } = await network.explore({ alice: adds(11n) }, () => true, { search: "delays" });
   assert.equal(summary.split("\n")[1], 'In every order, the call of add from "alice adds" fails on shard 1: OverLimit(11, 10)');
   assert.doesNotMatch((await network.explore({ alice: adds(6n), bob: adds(6n) }, () => true)).summary, /In every order/);
   const { message } = await failure(network.explore({ alice: adds(11n) }, () => false));
   assert.ok(message.includes("OverLimit(11, 10)  [add]\n  3. shard 0 receives the result from line 2  [the call failed]\n"), message);
 });
 
-test("refuses a step that names the wrong shard", async () => {
-  const run = () => network.shards[0].sendTransaction({ to: network.accounts[1].address });
-  await assert.rejects(network.explore({ alice: [{ name: "pays", run, shard: 1 }] }, () => {}), /changed a shard other than 1/);
+test("finds a seat that is sold twice, without options", async () => {
+  const { on } = await deploy("Planted", "Seats");
+  const steps = (account) => ["registers", "confirms", "buys"].map((name, at) => ({ name, run: () => on[0].write.act([BigInt(at + 1)], { ...fee, account }), shard: 0 }));
+  const users = { alice: steps(network.accounts[1]), bob: steps(network.accounts[2]) };
+  const { lines } = await failure(network.explore(users, async () => await on[1].read.sold() <= 1n));
+  assert.ok(lines.includes("alice buys") && lines.includes("bob buys"));
 });

@@ -18,6 +18,7 @@ const messages: Message[] = await network.waitForMessages(await untyped.on[0].wr
 const step: Step = { name: "adds", run: () => typed.on[0].write.add([1n]), shard: 0 };
 await network.explore({ alice: [step] }, () => messages[0].success, { search: "delays", ordersMax: 5, failFast: true, shrink: false, retries: false, keep: true, failuresMax: 1, recover: [step] })
   .catch((e) => e instanceof OrderFailed && [e.replay, e.leftOut[0], e.exploration.ordersEstimate]);
+const states: number | undefined = (await network.explore({ alice: [step] }, () => true, { statesMax: 10, advanceClock: false })).states;
 await network.waitForMessages(hash, { onProgress: ({ id, message }) => message?.success ?? id });
 const texts: string[] = [(await network.trace(hash)).text, (await network.trace(messages[0], { foldInbox: true })).root.children[0].type];
 await network.revert(await network.snapshot());
