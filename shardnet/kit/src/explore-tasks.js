@@ -101,8 +101,8 @@ export function asError(thrown) {
   }
 }
 
-/** Return whether a text ends with the reason for a failed Solidity `assert`, in the node's or in viem's words. */
-const isFailedAssert = (text) => text.endsWith("assert(false)") || text.endsWith("An `assert` condition failed.");
+/** Return whether a reason is that of a failed Solidity `assert`: decoded from raw data, or in the node's or viem's words. */
+const isFailedAssert = (text) => text === "Panic(1)" || text.endsWith("assert(false)") || text.endsWith("An `assert` condition failed.");
 
 /** Return the reason if viem's `error` reports a revert, otherwise null. `abi` decodes the errors that the called contract's ABI lacks. */
 function revertReason(error, abi = []) {
