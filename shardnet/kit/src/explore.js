@@ -98,7 +98,7 @@ async function guard({ transport, chain }, id) {
 async function serve(client, id, tasks) {
   const progress = progressLine();
   let answer = [];
-  let shown = 0;
+  let shown = -Infinity;
   try {
     for (;;) {
       const reply = await rpc(client, "dev_continueExploring", id, ...answer);
