@@ -125,10 +125,12 @@ class StateSearches:
             return Verdict(failure=answer.raised.assertion)
         if answer.revert is None:
             return Verdict()
+        if answer.asserted:
+            return Verdict(reverted=True, asserted=True)
         reasons = self._reasons.setdefault(self._step_id(task.user, task.step), {})
         if len(reasons) < REASONS_MAX:
             reasons[answer.revert] = None
-        return Verdict(reverted=True, asserted=answer.asserted)
+        return Verdict(reverted=True)
 
     def _confirm(self, moves: Sequence[Move], report: Report, *, advances_clock: bool) -> Order:
         """Replay an order that fails in the model. If it passes, try it with the model's equal timestamps too."""
