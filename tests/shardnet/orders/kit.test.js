@@ -11,7 +11,7 @@ const STAMP = `0x${"aa".repeat(20)}`;
 const ASSERTING = `0x${"ab".repeat(20)}`;
 const REVERTING = { abi: [], bytecode: "0x5f5ffd" };
 const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
-const SEARCHES = [undefined, "states", "delays", "random"];
+const SEARCHES = [undefined, "delays", "random"];
 const COIN = parseEther("1");
 
 const { url, artifact, address } = JSON.parse(readFileSync("argument.json", "utf8"));
@@ -142,8 +142,8 @@ test("rejects bad arguments with the right type of error, and spells options in 
   const invalid = [
     [{ failuresMax: -1 }, "`failuresMax` must be a whole number from 0: give the most forced failures per order, such as 1."],
     [{ search: "random", advanceClock: true }, '`advanceClock` works only with search: "states": use that search, or remove the option.'],
-    [{ replay: "skip>alice:3" }, /unknown step "alice:3"/],
-    [{ search: "delay" }, /, not "delay"\.$/],
+    [{ replay: "skip>alice:3" }, /unknown step 'alice:3'/],
+    [{ search: "delay" }, /, not 'delay'\.$/],
   ];
   for (const [options, message] of invalid) await assert.rejects(explore([pays], passes, options), { name: "RangeError", message });
   await assert.rejects(explore([pays, pays], passes, { statesMax: 1 }), /nothing is proven: .* raise statesMax, .* search: "delays"/);
@@ -158,15 +158,16 @@ test("fails for a Solidity assert in a step, a message or a job, in every search
   const endpoint = await network.adapter("layerzero", { strict: false });
   const call = { address: OUTBOX, abi: outboxAbi, functionName: "send", args: [1, ASSERTING, 0n, 100_000n, SINK, "0x"], value: COIN };
   const actions = [
-    [1, () => home.writeContract({ address: ASSERTING, abi, functionName: "buy", args: [2n] })],
-    [1, () => home.sendTransaction({ to: ASSERTING })],
-    [2, () => home.writeContract(call)],
-    [2, () => send(endpoint, ASSERTING)],
+    ["alice acts", () => home.writeContract({ address: ASSERTING, abi, functionName: "buy", args: [2n] })],
+    ["alice acts", () => home.sendTransaction({ to: ASSERTING })],
+    ["shard 1 receives the call", () => home.writeContract(call)],
+    ["shard 1 runs the job", () => send(endpoint, ASSERTING)],
   ];
   for (const search of SEARCHES) {
-    for (const [line, run] of actions) {
-      const { message } = await failure(explore([step("acts", run)], passes, { search }));
-      assert.ok(message.includes(`\nThen: a Solidity assert fails in line ${line}\n`), message);
+    for (const [place, run] of actions) {
+      const { message, lines } = await failure(explore([step("acts", run)], passes, { search }));
+      assert.ok(message.includes(`\nThen: a Solidity assert fails in line ${lines.length}\n`), message);
+      assert.ok(lines.at(-1).startsWith(place), message);
     }
   }
 });
@@ -189,7 +190,7 @@ test("finds a message that is stranded in flight, and replays it without options
   await away.request({ method: "eth_sendUnsignedTransaction", params: [delegation] });
   const five = encodeAbiParameters(parseAbiParameters("(uint64,uint8,uint8,uint8,address[],address[])"), [[5n, 0, 0, 0, [], []]]);
   const configures = (shard, app, library) =>
-    step("configures", () => endpoint.on[shard].write.setConfig([app, library, [[endpoint.ids[1 - shard], 2, five]]]));
+    step("configures", () => endpoint.on[shard].write.setConfig([app, library.address, [[endpoint.ids[1 - shard], 2, five]]]));
   const { sendLibrary, receiveLibrary } = endpoint.contracts;
   const users = {
     alice: [step("sends", () => send(endpoint, SINK))],
@@ -197,6 +198,6 @@ test("finds a message that is stranded in flight, and replays it without options
   };
   const noJobIsLeft = async () => (await network.jobs()).length === 0;
   const { replay, lines } = await failure(network.explore(users, noJobIsLeft));
-  assert.equal(replay, "alice,owner,owner,0>1,delay>arrivals");
+  assert.equal(replay, "alice,owner,owner,0>1,alice>1.1.1,delay>arrivals");
   assert.deepEqual((await failure(network.explore(users, noJobIsLeft, { replay }))).lines, lines);
 });

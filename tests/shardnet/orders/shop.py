@@ -26,7 +26,7 @@ ORDERED_OPTIONS = bytes.fromhex(f"000301001101{200_000:032x}01000104")
 STAMP = "0x" + "aa" * 20
 """A contract that stores the time in slot 0, and the seconds since its previous call in slot 1."""
 ASSERTING = "0x" + "ab" * 20
-"""A contract that fails like a Solidity `assert`."""
+"""A contract that fails like a Solidity `assert`. Only a call with three arguments, such as `allowInitializePath`, returns 1."""
 MAILBOX = "0x" + "ac" * 20
 """A contract that logs a message as Hyperlane's mailbox does. Nothing relays it."""
 REVERTING = Contract("Reverting", (), "5f5ffd")
@@ -49,7 +49,7 @@ class Shop:
         network.shards[0].rpc("anvil_setCode", STAMP, "0x5f544203600155425f55")
         network.shards[0].rpc("anvil_setCode", MAILBOX, f"0x60017f{keccak256(b'DispatchId(bytes32)').hex()}5f5fa2")
         for shard in network.shards:
-            shard.rpc("anvil_setCode", ASSERTING, "0x634e487b715f5260016020526024601cfd")
+            shard.rpc("anvil_setCode", ASSERTING, "0x60643614601857634e487b715f5260016020526024601cfd5b60015f5260205ff3")
 
     def gap(self) -> int:
         return int(self.network.shards[0].rpc("eth_getStorageAt", STAMP, "0x1", "latest"), 16)

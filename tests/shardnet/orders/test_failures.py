@@ -89,8 +89,9 @@ def test_the_search_tries_the_failures_that_the_node_accepts(network, code, expe
     call = ("send", 1, PAYEE, 0, 100_000, PAYEE, b"") if code else ("transfer", 1, PAYEE)
     network.shards[0].send(text(OUTBOX), OUTBOX_CONTRACT.encode_call(*call), value=FEE)
     backlog = Backlog(held=tuple(network.held_messages()))
-    assert list(possible_failures(network.shards, backlog, allows_skips=True)) == [f"0>1>{each}" for each in expected]
-    assert list(possible_failures(network.shards, backlog, allows_skips=False)) == [f"0>1>{each}" for each in expected if each != SKIP]
+    clients = [shard._rpc for shard in network.shards]
+    assert list(possible_failures(clients, backlog, allows_skips=True)) == [f"0>1>{each}" for each in expected]
+    assert list(possible_failures(clients, backlog, allows_skips=False)) == [f"0>1>{each}" for each in expected if each != SKIP]
     for failure in (SKIP, OUT_OF_GAS):
         snapshot = network.snapshot()
         if failure in expected:

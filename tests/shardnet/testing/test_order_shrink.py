@@ -7,6 +7,7 @@ import pytest
 from primitives.errors import UserError
 from shardnet.dev.exploring.report.shrink import SHRINK_RUNS_MAX
 from shardnet.testing import OrderFailed, Step
+from shardnet.testing.explore.cautions import unreported
 from tests.shardnet.testing.ledger import Ledger
 
 
@@ -124,6 +125,7 @@ def test_seed_determines_the_orders(ledger: Ledger) -> None:
         log: list[str] = []
         users = {user: [Step("runs", partial(log.append, user))] * 2 for user in "abc"}
         ledger.explore(users, partial(log.append, " "), orders_max=4, seed=seed)
+        unreported.clear()
         return "".join(log)
 
     assert orders(7) == orders(7) != orders(8)
