@@ -17,7 +17,8 @@ NAMING = {"node/explorer/static/lib/rpc.js", "shardnet/client/rpc.py"}
 
 
 def test_clients_search_logs_only_through_the_paging_readers():
-    folders = [FOLDER, *(ROOT / "shardnet" / name for name in ("apps", "cli", "client", "cluster", "dev/exploring/chains", "kit/src", "testing"))]
+    names = ("apps", "cli", "client", "cluster", "dev/exploring/chains", "kit/src", "testing")
+    folders = [FOLDER, *(ROOT / "shardnet" / name for name in names)]
     sources = [path for folder in folders for path in folder.rglob("*") if path.suffix in (".py", ".js")]
     calling = {path.relative_to(ROOT).as_posix() for path in sources if '"eth_getLogs"' in path.read_text()}
     assert calling == PAGING | SINGLE_BLOCKS | NAMING, "use read_logs in Python, and newestLogs or LogFeed in the explorer"

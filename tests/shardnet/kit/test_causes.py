@@ -56,8 +56,8 @@ def test_report_has_the_trees_of_the_failing_order_and_keep_leaves_its_state(net
     users, invariant = lost_update(network, False)
     heights = [shard.rpc("eth_blockNumber") for shard in network.shards]
     report = report_of(network, users, invariant)
-    assert re.findall(r"Call tree of line (.*):", report) == ["1 (bob adds 3)", "3 (alice adds 2)"]
-    assert re.findall(r"Counter\.add\(\d+\)", report) == ["Counter.add(3)", "Counter.add(2)"]
+    assert re.findall(r"Call tree of line (.*):", report) == ["1 (alice adds 2)", "3 (bob adds 3)"]
+    assert re.findall(r"Counter\.add\(\d+\)", report) == ["Counter.add(2)", "Counter.add(3)"]
     assert [shard.rpc("eth_blockNumber") for shard in network.shards] == heights
     assert network.explore(users, lambda: True, keep=True).is_complete
     assert [shard.rpc("eth_blockNumber") for shard in network.shards] == heights

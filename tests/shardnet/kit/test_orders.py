@@ -119,7 +119,13 @@ def test_exploring_message_orders_finds_a_bug_that_an_ordinary_test_misses(
 
     repaired = case(network, True)
     assert network.explore(*repaired).is_complete
-    assert network.explore(*repaired, replay=found.value.replay).orders == 1
+    replay = found.value.replay
+    # These repairs remove messages, so the replay string no longer describes an order.
+    if case is not lost_update:
+        with pytest.raises(UserError, match="could not run, so another order ran") as stale:
+            network.explore(*repaired, replay=replay)
+        replay = str(stale.value).split("'")[-2]
+    assert network.explore(*repaired, replay=replay).orders == 1
 
 
 def test_default_search_finds_a_seat_that_is_sold_twice(network: Network) -> None:
@@ -290,9 +296,7 @@ def in_terminal(folder: Path, *command: str, **variables: str) -> tuple[str, str
 @pytest.mark.parametrize(
     "command", [(sys.executable, "-m", "pytest", "test_explores.py"), ("node", "--test", "test/progress.test.js")], ids=["pytest", "node"]
 )
-def test_progress_passes_a_test_runner_and_stays_out_of_logs(
-    network: Network, project: Path, command: tuple[str, ...]
-) -> None:
+def test_progress_passes_a_test_runner_and_stays_out_of_logs(network: Network, project: Path, command: tuple[str, ...]) -> None:
     (project / "test_explores.py").write_text(EXPLORES)
     shown, output = in_terminal(project, *command, NETWORK_URL=network.url)
     assert "explore: ran 0 of at most 4 orders" in shown

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { OrderFailed, connect, readArtifact, startNetwork } from "shardnet-kit";
-import { parseEther, zeroHash } from "viem";
+import { createWalletClient, http, parseEther, zeroHash } from "viem";
 
 const fee = { value: parseEther("0.01") };
 const network = await startNetwork({ shards: 2 });
@@ -56,22 +56,23 @@ test("does not caution against moving the clock", async () => {
 
 test("names a step that does not await its transaction, although that arrives during later steps", async () => {
   const sends = [];
-  const run = async () => void sends.push(network.shards[0].sendTransaction({ to: network.accounts[1].address }).catch(() => {}));
+  // The kit does not see the requests of this client.
+  const own = createWalletClient({ chain: network.shards[0].chain, account: network.accounts[0], transport: http() });
+  const run = async () => void sends.push(own.sendTransaction({ to: network.accounts[1].address }).catch(() => {}));
   const reads = Array(12).fill({ name: "reads", run: () => network.shards[0].getChainId(), shard: 0 });
-  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }], bob: reads }, () => true);
+  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }], bob: reads }, () => true, { search: "random" });
   await Promise.all(sends);
   assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
 });
 
-test("names a step that does not await its transaction, although that is mined at once", async (context) => {
+test("rejects a step that does not await its transaction, although that is mined at once", async (context) => {
   const sends = [];
   const run = async () => void sends.push(network.shards[0].sendTransaction({ to: network.accounts[1].address }));
   const plainFetch = fetch;
-  // The transaction overtakes the request with which the search looks for new blocks.
+  // The transaction overtakes the kit's answer to the search.
   context.mock.method(globalThis, "fetch", async (url, options) => {
-    if (options.body.includes("eth_blockNumber")) await Promise.all(sends);
+    if (options.body.includes("dev_continueExploring")) await Promise.all(sends);
     return plainFetch(url, options);
   });
-  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }] }, () => true);
-  assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
+  await assert.rejects(network.explore({ alice: [{ name: "pays", run, shard: 0 }] }, () => true), /"alice pays" is asynchronous, and nothing awaits it/);
 });
