@@ -11,10 +11,10 @@ const STAMP = `0x${"aa".repeat(20)}`;
 const ASSERTING = `0x${"ab".repeat(20)}`;
 const REVERTING = { abi: [], bytecode: "0x5f5ffd" };
 const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
-const SEARCHES = [undefined, "delays", "random"];
 const COIN = parseEther("1");
 
-const { url, artifact, address } = JSON.parse(readFileSync("argument.json", "utf8"));
+const { url, artifact, address, isRelease } = JSON.parse(readFileSync("argument.json", "utf8"));
+const SEARCHES = isRelease ? [undefined, "delays", "random"] : [undefined];
 // Each call tree would start Python. `true` prints an empty one.
 const network = await connect(url, { command: "true" });
 const [home, away] = network.shards;
@@ -183,7 +183,7 @@ test("fails an order that needs equal timestamps, replays it, and lets the clock
   assert.ok(await hasTimePassed());
 });
 
-test("finds a message that is stranded in flight, and replays it without options", async () => {
+test("finds a message that is stranded in flight, and replays it without options", { skip: !isRelease }, async () => {
   const endpoint = await network.adapter("layerzero", { strict: true });
   await away.setBalance({ address: SINK, value: COIN });
   const delegation = { from: SINK, to: endpoint.address, data: `0xca5eb5e1${pad(alice.address).slice(2)}` };

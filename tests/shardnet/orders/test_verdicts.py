@@ -168,7 +168,9 @@ def test_a_kit_of_another_release_learns_what_to_update(shop) -> None:
         home.rpc("dev_beginExploring", {"version": VERSION + 1})
 
 
-def test_the_kit_for_viem(shop, tmp_path) -> None:
-    output = run_in_kit(tmp_path, "kit.test.js", {"url": shop.network.url, "artifact": str(TICKETS), "address": shop.on[0].address})
+@pytest.mark.parametrize("is_release", [False, pytest.param(True, marks=pytest.mark.release)], ids=["gate", "release"])
+def test_the_kit_for_viem(shop, tmp_path, is_release) -> None:
+    argument = {"url": shop.network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "isRelease": is_release}
+    output = run_in_kit(tmp_path, "kit.test.js", argument)
     assert "# fail 0\n" in output
     assert "# pass 0\n" not in output
