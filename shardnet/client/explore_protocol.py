@@ -101,8 +101,6 @@ class Answer(Record, frozen=True):
     raised: Raised | None = None
     revert: str | None = None
     """The reason, if a step has reverted."""
-    asserted: bool = False
-    """Whether that reason is a failed Solidity `assert`."""
     mistake: Mistake | None = None
     has_waited: bool = True
     """False if an asynchronous step has returned without waiting for anything."""

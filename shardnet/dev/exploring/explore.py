@@ -167,8 +167,8 @@ class Exploration:
                 if search.run_next(run):
                     orders.append(run.finish())
                     failed += orders[-1].failure is not None
-        if not failed and _only_reverts(run, orders):
-            run.mistakes[f"Every step reverts, so no message was tested: check the setup and the fees.\n  1. {orders[0].lines[0]}"] = None
+        if not failed and not run.mistakes and (mistake := _futile_scenario(run, orders)):
+            run.mistakes[mistake] = None
         return summarize_sample(run, orders, search, ending, self._options.seed)
 
     def _report_failure(self, run: OrderRun, summary: Summary) -> Result:
@@ -210,9 +210,15 @@ def _missing_parts(run: OrderRun) -> Iterator[str]:
             yield f"The user {user.name} has no steps: add some, or remove the user."
 
 
-def _only_reverts(run: OrderRun, orders: Sequence[Order]) -> bool:
-    """Return whether each order consists of steps that revert."""
-    return bool(run.reverts) and all(run.reverts.values()) and all(len(order.moves) == len(run.reverts) for order in orders)
+def _futile_scenario(run: OrderRun, orders: Sequence[Order]) -> str | None:
+    """Return a mistake if each order consists of steps that change nothing, so that only the initial state was checked."""
+    if not run.reverts or any(len(order.moves) != len(run.reverts) for order in orders):
+        return None
+    if all(run.reverts.values()):
+        return f"Every step reverts, so no message was tested: check the setup and the fees.\n  1. {orders[0].lines[0]}"
+    if not run.has_changed_chains:
+        return f"No step changes the chains, so no message was tested: {run.kit.spelling.sending}, and that it does not hide a revert."
+    return None
 
 
 def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:

@@ -23,6 +23,8 @@ class ShardRequest(NamedTuple):
     shard: int
     method: str
     params: list[object]
+    shows_assert: bool = False
+    """Whether it was rejected because a Solidity `assert` failed."""
 
 
 class Performed(NamedTuple):

@@ -72,9 +72,7 @@ class Exploring:
         is_from_test = agent == self._kit_agent or not agent.startswith(_BROWSER)
         search = session.search
         if search is None:
-            if is_from_test:
-                session.note_request(context.chain, name, arguments)
-            return method.handler(context, arguments)
+            return session.watch(name, method, context, arguments) if is_from_test else method.handler(context, arguments)
         recording = search.closures.recording
         if recording is not None and is_from_test:
             return search.server.serve(recording, context.chain, name, arguments)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import cast
+from typing import Any, cast
 
 import trio
 from msgspec import structs
@@ -23,6 +23,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.explore_protocol import ClosureTask, Result, Scenario, Task
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.dev.controls import DevControls
+from shardnet.dev.exploring.asserts import error_shows_assert
 from shardnet.dev.exploring.blind_spots import BlindSpots
 from shardnet.dev.exploring.conversation import Conversation
 from shardnet.dev.exploring.errors import Unsupported
@@ -105,10 +106,11 @@ class Session:
         self._scope.cancel()
         await self.ended.wait()
 
-    def note_request(self, shard: int, method: str, arguments: list[object]) -> None:
-        """Look at a request that a step or check may have sent to the real chains."""
-        if self._requests is not None and len(self._requests) < REQUESTS_RECORDED_MAX:
-            self._requests.append(ShardRequest(shard, method, arguments))
+    def watch(self, name: str, method: Method, context: Context, arguments: list[object]) -> Coroutine[Any, Any, object]:
+        """Serve a request from the real chains, and record it if a step or check is running."""
+        if self._requests is None or len(self._requests) >= REQUESTS_RECORDED_MAX:
+            return method.handler(context, arguments)
+        return _recorded(self._requests, ShardRequest(context.chain, name, arguments), method, context)
 
     def note_head(self, event: HeadMoved) -> None:
         """Look at a new real block of a shard."""
@@ -221,3 +223,13 @@ class Session:
             raise Unsupported(f"{LISTED_PER_CHANNEL_MAX} or more messages are held")
         if any(map(len, self._network.core.pools.values())):
             raise Unsupported("a transaction waits in the pool")
+
+
+async def _recorded(requests: list[ShardRequest], request: ShardRequest, method: Method, context: Context) -> object:
+    place = len(requests)
+    requests.append(request)
+    try:
+        return await method.handler(context, request.params)
+    except Exception as error:
+        requests[place] = request._replace(shows_assert=error_shows_assert(error))
+        raise

@@ -45,7 +45,7 @@ export class Tasks {
   #failure(number, task, error) {
     if (task.keepsError) this.errors.set(number, error);
     const revert = task.kind === "step" ? revertReason(error, this.abi) : null;
-    if (revert !== null) return { revert, asserted: isFailedAssert(revert) };
+    if (revert !== null) return { revert };
     const frames = ownFrames(error);
     const place = [task.kind, error.name, ...frames].join("\n");
     if (!this.#assertions.has(place)) this.#assertions.set(place, this.#assertions.size);
@@ -100,9 +100,6 @@ export function asError(thrown) {
     return new Error("a value that cannot be printed", { cause: thrown });
   }
 }
-
-/** Return whether a reason is that of a failed Solidity `assert`: decoded from raw data, or in the node's or viem's words. */
-const isFailedAssert = (text) => text === "Panic(1)" || text.endsWith("assert(false)") || text.endsWith("An `assert` condition failed.");
 
 /** Return the reason if viem's `error` reports a revert, otherwise null. `abi` decodes the errors that the called contract's ABI lacks. */
 function revertReason(error, abi = []) {

@@ -14,8 +14,6 @@ from shardnet.testing.explore.records import Check, Step
 from shardnet.testing.shards import Reverted, Shard, declared_name
 
 MESSAGE_CHARACTERS_MAX = 10_000
-_FAILED_ASSERT = "assert(false)"
-"""The reason of a revert that a Solidity `assert` has caused."""
 
 
 class Tasks:
@@ -61,7 +59,7 @@ class Tasks:
         if task.keeps_error or stops:
             self.errors[number] = error
         if task.kind == "step" and isinstance(error, Reverted):
-            return Answer(revert=error.reason, asserted=error.reason == _FAILED_ASSERT)
+            return Answer(revert=error.reason)
         # The first frame is that of `answer`, and the second is the step or check.
         frames = tuple((frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__))[1:]
         own = [f"{Path(file).name}:{line}" for file, line in frames if file == frames[0][0]]

@@ -1,14 +1,17 @@
 """A pass means that every order was checked, and every failure that a search sees fails the test. kit.test.js shows the same in viem."""
 
+from contextlib import suppress
+
 import pytest
 from eth_abi import encode
 
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shardnet.client.explore_protocol import VERSION
+from shardnet.client.rpc import CallRefused
 from shardnet.testing import OrderFailed, Step
 from tests.shardnet.adapters.support import padded, send
-from tests.shardnet.orders.shop import SINK, TICKETS
+from tests.shardnet.orders.shop import ASSERTING, SINK, TICKETS
 from tests.shardnet.orders.viem import run_in_kit
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -72,6 +75,27 @@ def test_the_model_finds_an_assert_that_the_real_orders_miss(shop, name) -> None
     found = failure(shop.network.explore, users, lambda: True, orders_max=1)
     assert found.lines[-1].endswith(": assert(false)")
     assert not found.exploration.summary.splitlines()[0].endswith("none failed.")
+
+
+@pytest.mark.parametrize("gas", [None, "0x20000"], ids=["caught", "mined"])
+def test_an_assert_fails_the_test_although_the_step_raises_nothing(shop, gas) -> None:
+    def sends() -> None:
+        with suppress(CallRefused):
+            if shop.gap():
+                shop.network.shards[0].rpc("eth_sendTransaction", {"from": shop.network.accounts[0], "to": ASSERTING, "gas": gas})
+
+    # The one order on the real chains has Alice first, so the model must find the failure.
+    users = {"alice": [Step("sends late", sends)], "bob": [shop.step("stamps", 1)]}
+    found = failure(shop.network.explore, users, lambda: True, orders_max=1)
+    assert found.lines == ("bob stamps", "alice sends late")
+    assert "\nThen: a Solidity assert fails in line 2\n" in str(found)
+
+
+def test_a_scenario_whose_steps_change_nothing_fails(shop) -> None:
+    with pytest.raises(UserError, match="No step changes the chains"):
+        shop.network.explore({"alice": [Step("reads", shop.gap)]}, lambda: True)
+    edits = Step("edits", lambda: shop.network.shards[0].rpc("anvil_setBalance", SINK, "0x1"))
+    assert shop.network.explore({"alice": [edits]}, lambda: True).is_complete
 
 
 @pytest.mark.parametrize("advance_clock", [None, True, False])

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from shardnet.client.calls import CALL_TRACER
 from shardnet.client.rpc import ShardClient
+from shardnet.dev.exploring.asserts import trace_shows_assert
+
+_EDGE_BLOCKS = 16
+"""If a step has mined very many blocks, only this many at each end are searched for transactions."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,3 +53,26 @@ class StepWatch:
 
     def _read_timestamp(self) -> int:
         return int(self._shards[0].call("eth_getBlockByNumber", "pending", False)["timestamp"], 16)
+
+
+def hashes_of(shards: Sequence[ShardClient], activity: Activity) -> Iterator[str]:
+    """Yield the hashes whose call trees show an activity."""
+    if activity.id is not None:
+        yield activity.id
+    for _, receipt in _receipts(shards, activity):
+        yield receipt["transactionHash"]
+
+
+def has_mined_failed_assert(shards: Sequence[ShardClient], activity: Activity) -> bool:
+    """Return whether a step has mined a transaction in which a Solidity `assert` failed."""
+    for shard, receipt in _receipts(shards, activity):
+        if receipt["status"] != "0x1" and trace_shows_assert(shard.call("debug_traceTransaction", receipt["transactionHash"], CALL_TRACER)):
+            return True
+    return False
+
+
+def _receipts(shards: Sequence[ShardClient], activity: Activity) -> Iterator[tuple[ShardClient, dict[str, str]]]:
+    for shard, blocks in zip(shards, activity.blocks, strict=False):
+        for number in (*blocks[:_EDGE_BLOCKS], *blocks[_EDGE_BLOCKS:][-_EDGE_BLOCKS:]):
+            for receipt in shard.call("eth_getBlockReceipts", hex(number)):
+                yield shard, receipt

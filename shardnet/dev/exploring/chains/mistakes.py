@@ -18,7 +18,7 @@ _STATE_METHOD = re.compile(r"_(getBalance|setBalance|setCode|setNonce|setStorage
 
 def own_delivery(requests: Sequence[ShardRequest]) -> str | None:
     """Find a request that takes messages or jobs away from the search."""
-    for _, method, params in requests:
+    for _, method, params, _ in requests:
         is_release = method == "dev_holdMessages" and params[0] is False
         if method.endswith("_setStorageAt") and str(params[0]).lower() == directory_address():
             is_release = all(_ZERO.fullmatch(str(word)) for word in params[1:])
@@ -30,7 +30,7 @@ def own_delivery(requests: Sequence[ShardRequest]) -> str | None:
 def broken_promise(requests: Sequence[ShardRequest], own_shard: int, adapters: Collection[str]) -> str | None:
     """Find a request that reaches beyond the shard that a step names. Looking up an adapter reads all shards, and is harmless."""
     ending = "so orders that differ were skipped as equivalent: omit its shard"
-    for shard, method, params in requests:
+    for shard, method, params, _ in requests:
         if _CLOCK_METHOD.search(method):
             return f"moves the clock of all shards, {ending}"
         target = params[0] if params and _STATE_METHOD.search(method) else None

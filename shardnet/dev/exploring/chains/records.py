@@ -53,7 +53,7 @@ class Failure:
 
     message: str
     cause: int | None
-    """The number under which the kit keeps the error. None if a Solidity `assert` has failed in a message or job."""
+    """The number under which the kit keeps the error. None if a Solidity `assert` has failed, and no step has raised an error."""
     kind: object
     """Equal for errors of one type, from the same line of the same check or step. The values in their texts may differ."""
     assertion: object

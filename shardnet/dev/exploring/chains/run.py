@@ -15,7 +15,8 @@ from shardnet.client.deliveries import read_delivered
 from shardnet.client.explore_protocol import ClosureTask, Mistake, NameTask
 from shardnet.client.held import HeldMessage
 from shardnet.client.rpc import ShardClient
-from shardnet.dev.exploring.chains.activity import Activity, StepWatch
+from shardnet.dev.exploring.asserts import FAILED_ASSERT
+from shardnet.dev.exploring.chains.activity import Activity, StepWatch, has_mined_failed_assert
 from shardnet.dev.exploring.chains.forced import OUT_OF_GAS, SKIP, failure_of, plain, weighted
 from shardnet.dev.exploring.chains.forcing import lacking_gas, possible_failures
 from shardnet.dev.exploring.chains.jobs import Backlog, Origin, Scheduler
@@ -24,7 +25,6 @@ from shardnet.dev.exploring.chains.records import Conditions, Delivery, Failure,
 from shardnet.dev.exploring.kit import RECOVERY, Kit, Performed
 from shardnet.dev.exploring.searches.count import Choice
 from shardnet.dev.exploring.searches.tree import Moves
-from shardnet.dev.exploring.states.records import FAILED_ASSERT
 from shardnet.dev.exploring.states.walk import MOVES_MAX
 
 _SUCCESS_BYTE = 67
@@ -67,6 +67,8 @@ class OrderRun:
         self.failures_max = failures_max
         self.could_fail = False
         """Whether any message or job could have been forced to fail."""
+        self.has_changed_chains = False
+        """Whether any step has mined a block, moved the clock or edited an account."""
         self.mistakes: dict[str, None] = {}
         """A sentence for each way in which the test checks less than it seems to, in the order of discovery."""
         self.gas_hint: str | None = None
@@ -276,8 +278,8 @@ class OrderRun:
         if failure is not None:
             idle[step] = None
             return _Ran(move, line, origin, activity, failure=failure)
-        if answer.asserted:
-            failure = self._failed_assert(step, self.steps[user][step[1]].name, performed.number)
+        if any(request.shows_assert for request in performed.requests) or has_mined_failed_assert(self._shards, activity):
+            failure = self._failed_assert(step, self.steps[user][step[1]].name, None if move.success else performed.number)
         if move.success:
             reverts[step] = None
         else:
@@ -291,9 +293,10 @@ class OrderRun:
         # A step that did not wait for its transaction may still see it mined, or the one that it sent in an earlier order.
         if not answer.has_waited and (answer.mistake == "not_awaited" or idle.get(step)):
             activity = replace(activity, is_idle=True)
+        self.has_changed_chains |= (move.success and not activity.is_idle) or any("_set" in each.method for each in performed.requests)
         if activity.is_idle:
             idle.setdefault(step, f"{line}, which sends no transaction: {self.kit.spelling.sending}")
-            return _Ran(move, line, origin, activity)
+            return _Ran(move, line, origin, activity, failure=failure)
         idle[step] = None
         if any(each.start != each.stop and shard not in (None, number) for number, each in enumerate(activity.blocks)):
             raise UserError(f'the step "{self.kit.words(*step)}" changed a shard other than {shard}: correct or omit its shard argument')

@@ -84,6 +84,8 @@ class ModelNetwork:
         """The earliest timestamp of any new block."""
         self.sent: list[CrossShardReceipt] = []
         """The messages that were sent since the last `load`."""
+        self.reverted: list[tuple[int, bytes]] = []
+        """The shard and hash of each transaction that was mined since then, but has reverted."""
 
     def forget_history(self, adapters: Collection[str], forgetting: Forgetting) -> None:
         """Let the shards' keys forget the history of `adapters`, if that is possible. Call this before any other operation."""
@@ -103,6 +105,7 @@ class ModelNetwork:
         """Put all shards and the clock into a state. `is_scheduling` says that the search itself will list or run jobs."""
         self.clock = clock
         self.sent = []
+        self.reverted = []
         for shard, backend, version in zip(self.shards, self._backends, versions, strict=True):
             shard.load(version, is_scheduling=is_scheduling)
             backend.watch = ReadWatch(shard)
@@ -120,6 +123,8 @@ class ModelNetwork:
             raise Unsupported("a transaction or delivery runs for several seconds") from error
         for receipt in sent:
             require_supported(receipt, len(self.shards))
+        if isinstance(content, tuple) and outcome is not None and not outcome.status:
+            self.reverted.append((shard, outcome.hash))
         self.sent += sent
         self.clock = timestamp
         return outcome

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import islice
 
 from primitives.errors import UserError
 from shardnet.client.rpc import ShardClient
-from shardnet.dev.exploring.chains.activity import Activity
+from shardnet.dev.exploring.chains.activity import hashes_of
 from shardnet.dev.exploring.chains.records import Order
 from shardnet.dev.exploring.kit import Kit
 
@@ -15,13 +15,11 @@ TREES_MAX = 10
 """Maximum number of call trees in a report."""
 TREE_LINES_MAX = 60
 """Maximum number of lines that a report shows of one tree."""
-_EDGE_BLOCKS = 16
-"""If a step has mined very many blocks, only this many at each end are searched for transactions."""
 
 
 def describe_trees(shards: Sequence[ShardClient], order: Order, kit: Kit) -> list[str]:
     """Return a report's lines with the trees of an order. There are none if the kit cannot trace."""
-    sent = ((number, hash) for number, activity in enumerate(order.activities, 1) for hash in _hashes(shards, activity))
+    sent = ((number, hash) for number, activity in enumerate(order.activities, 1) for hash in hashes_of(shards, activity))
     remedy = f"use {kit.spelling.option('keep', True)}, and trace"
     report = []
     shown = set()
@@ -46,11 +44,3 @@ def describe_trees(shards: Sequence[ShardClient], order: Order, kit: Kit) -> lis
     if report and order.forced:
         report.insert(0, "The call trees blame a low fee or gas limit for a forced failure. Raising those does not prevent it.")
     return report
-
-
-def _hashes(shards: Sequence[ShardClient], activity: Activity) -> Iterator[str]:
-    if activity.id is not None:
-        yield activity.id
-    for shard, blocks in zip(shards, activity.blocks, strict=False):
-        for number in (*blocks[:_EDGE_BLOCKS], *blocks[_EDGE_BLOCKS:][-_EDGE_BLOCKS:]):
-            yield from shard.call("eth_getBlockByNumber", hex(number), False)["transactions"]

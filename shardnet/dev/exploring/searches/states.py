@@ -125,8 +125,6 @@ class StateSearches:
             return Verdict(failure=answer.raised.assertion)
         if answer.revert is None:
             return Verdict()
-        if answer.asserted:
-            return Verdict(reverted=True, asserted=True)
         reasons = self._reasons.setdefault(self._step_id(task.user, task.step), {})
         if len(reasons) < REASONS_MAX:
             reasons[answer.revert] = None

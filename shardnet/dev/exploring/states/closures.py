@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from msgspec import structs
+
 from shardnet.dev.exploring.states.arrivals import Role
 from shardnet.dev.exploring.states.effects import MEMO_BYTES, Stage
 from shardnet.dev.exploring.states.read_tree import ReadTree
@@ -100,6 +102,8 @@ class Closures:
         self._stage.require_same_keys()
         if recording.refusal is not None:
             raise recording.refusal
+        if closure.kind == "step" and (recording.shows_assert or await self._server.has_mined_failed_assert()):
+            verdict = structs.replace(verdict, asserted=True)
         self.methods.update(request.method for request in recording.responses)
         return self._stage.effect(verdict), recording
 

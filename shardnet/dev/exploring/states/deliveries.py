@@ -5,11 +5,12 @@ from __future__ import annotations
 from shard.failures import FAILURES, Failure, can_fail, failure_edit
 from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.scheduling import immediate_messages
+from shardnet.dev.exploring.asserts import FAILED_ASSERT
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.states.arrivals import Role
 from shardnet.dev.exploring.states.effects import Stage
-from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Message, Plan, Verdict, World
+from shardnet.dev.exploring.states.records import Effect, Message, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
 
 IMMEDIATE_ROUNDS_MAX = 100

@@ -1,4 +1,4 @@
-"""Finds and runs the jobs of adapters in the model, as `shardnet.testing.orders.jobs` does on the real chains."""
+"""Finds and runs the jobs of adapters in the model, as `shardnet.dev.exploring.chains.jobs` does on the real chains."""
 
 from __future__ import annotations
 
@@ -17,11 +17,12 @@ from shardnet.client.adapters.jobs import JobRecord, default_gas, execute_data
 from shardnet.client.adapters.pending import function_of
 from shardnet.client.adapters.scheduling import PARKED, starving_code, sufficient_gas
 from shardnet.dev.adapters.shard import read_pending_jobs
+from shardnet.dev.exploring.asserts import FAILED_ASSERT
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.jobs import JobLabel
 from shardnet.dev.exploring.merging.ledger import Digest
 from shardnet.dev.exploring.states.effects import Stage
-from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Plan, Verdict, World
+from shardnet.dev.exploring.states.records import Effect, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
 
 JOB_BYTES = 700

@@ -12,8 +12,6 @@ from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.shard import Version
 
 STOP = -1
-FAILED_ASSERT = bytes.fromhex("4e487b71") + (1).to_bytes(32)
-"""The revert data of a failed Solidity `assert`, which is `Panic(1)`."""
 
 
 class Plan(msgspec.Struct, frozen=True, kw_only=True):
@@ -53,7 +51,7 @@ class Verdict(msgspec.Struct, frozen=True):
     """A number that is equal for failures of one assertion, or None for a pass. `STOP` ends the search."""
     reverted: bool = False
     asserted: bool = False
-    """Whether it has reverted because a Solidity `assert` failed."""
+    """Whether a Solidity `assert` has failed in it."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

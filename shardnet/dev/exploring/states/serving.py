@@ -13,6 +13,8 @@ from node.backend.interface import NetworkBackend
 from node.rpc.context import Context, Method, ShardCache
 from node.rpc.errors import SERVER, RpcError
 from primitives.errors import ShardnetError
+from shardnet.client.calls import CALL_TRACER
+from shardnet.dev.exploring.asserts import error_shows_assert, trace_shows_assert
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.requests import note_request
 from shardnet.dev.exploring.model.methods import NETWORK_FIELDS, READS, WRITES
@@ -42,6 +44,8 @@ class Recording:
     responses: dict[Request, bytes] = field(default_factory=dict)
     """The encoded result or error of each request, in the order of arrival."""
     has_written: bool = False
+    shows_assert: bool = False
+    """Whether a request was rejected because a Solidity `assert` failed."""
     refusal: Unsupported | None = None
     """The first refusal. A closure may catch the error that it gets, but the search must end all the same."""
 
@@ -55,6 +59,7 @@ class ModelServer:
         shards = range(len(network.shards))
         self._contexts = [replace(context, backend=backend, chain=shard, cache=ShardCache(), methods=methods) for shard in shards]
         self._real_context = context
+        self._network = network
         self._shards = network.shards
         self._methods = methods
         self.lock = trio.StrictFIFOLock()
@@ -73,6 +78,7 @@ class ModelServer:
             raise RpcError(SERVER, f"the search over states cannot continue, because {error}") from None
         except (RpcError, ShardnetError) as error:
             recording.responses[request] = _encode_error(error)
+            recording.shows_assert |= error_shows_assert(error)
             raise
         else:
             recording.responses[request] = msgspec.json.encode(result)
@@ -87,6 +93,14 @@ class ModelServer:
             return msgspec.json.encode(await self._result(request, msgspec.json.decode(request.arguments)))
         except (RpcError, ShardnetError) as error:
             return _encode_error(error)
+
+    async def has_mined_failed_assert(self) -> bool:
+        """Return whether the closure that has just run has mined a transaction in which a Solidity `assert` failed."""
+        for shard, hash in self._network.reverted:
+            frame = await self._methods["debug_traceTransaction"].handler(self._contexts[shard], ["0x" + hash.hex(), CALL_TRACER])
+            if trace_shows_assert(msgspec.json.decode(msgspec.json.encode(frame))):
+                return True
+        return False
 
     async def _result(self, request: Request, arguments: list[object]) -> object:
         if request.shard == len(self._contexts):

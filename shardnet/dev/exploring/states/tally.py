@@ -40,7 +40,7 @@ class Tally:
     """The outcomes of moves, over all states."""
 
     succeeded_steps: set[Closure] = field(default_factory=set)
-    """The steps that did not always revert."""
+    """The steps that did not always revert. A failed `assert` is no mere revert, and gets a report of its own."""
     busy_steps: set[Closure] = field(default_factory=set)
     """The steps that have ever changed something, reverted or failed."""
     targets: dict[Target, bool] = field(default_factory=dict)
@@ -51,13 +51,13 @@ class Tally:
 
     def note_step(self, step: Closure, world: World, effect: Effect) -> None:
         verdict = effect.verdict
-        if not verdict.reverted:
+        if not verdict.reverted or verdict.asserted:
             self.succeeded_steps.add(step)
         if effect.shards or effect.clock != world.clock or verdict.reverted or verdict.failure is not None:
             self.busy_steps.add(step)
 
     def note_attempt(self, target: Target, effect: Effect, *, follows_forced_failure: bool) -> None:
-        if not effect.verdict.reverted:
+        if not effect.verdict.reverted or effect.verdict.asserted:
             self.targets[target] = True
         elif not follows_forced_failure:
             self.targets.setdefault(target, False)
