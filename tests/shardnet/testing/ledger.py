@@ -68,8 +68,8 @@ class Ledger:
         if method == "eth_blockNumber":
             return hex(self.height)
         if method == "eth_getBlockByNumber":
-            return {"timestamp": "0x0", "transactions": []}
-        return {"dev_heldMessages": [], "eth_call": "0x"}.get(method, True)
+            return {"timestamp": "0x0"}
+        return {"dev_heldMessages": [], "eth_getBlockReceipts": [], "eth_call": "0x"}.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
         """Return a step that sets a number, or reverts if `value` returns None."""

@@ -123,7 +123,7 @@ def test_verdict_of_pytest_in_a_shrinking_run_does_not_hide_the_failure(ledger: 
 def test_seed_determines_the_orders(ledger: Ledger) -> None:
     def orders(seed: int) -> str:
         log: list[str] = []
-        users = {user: [Step("runs", partial(log.append, user))] * 2 for user in "abc"}
+        users = {user: [ledger.sets("x", lambda _, user=user: log.append(user) or 1)] * 2 for user in "abc"}
         ledger.explore(users, partial(log.append, " "), orders_max=4, seed=seed)
         unreported.clear()
         return "".join(log)

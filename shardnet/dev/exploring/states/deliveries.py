@@ -26,6 +26,8 @@ class Deliveries:
         self._stage = stage
         self._plan = plan
         self._effects: dict[object, Effect | None] = {}
+        self.has_used_adapter = False
+        """Whether a message of an adapter has arrived."""
 
     def failures_of(self, message: Message) -> list[str]:
         """Return the failures that a real network may cause. An adapter's standard delivers its messages in the end."""
@@ -77,6 +79,7 @@ class Deliveries:
         network = self._stage.network
         receipt = message.receipt
         is_carrier = self._is_carrier(message)
+        self.has_used_adapter |= is_carrier
         if is_carrier and message.to not in self._plan.adapters:
             raise Unsupported("a step deploys an adapter, which must exist before the search")
         self._stage.enter(world, role=role)

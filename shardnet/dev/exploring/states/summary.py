@@ -47,6 +47,7 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
     """Return the report of a search that has ended. `codes` has the code of each target that never succeeded. This may read files."""
     walk = search.walk
     tally = search.moves.tally
+    has_used_adapter = search.deliveries.has_used_adapter
     return Report(
         ending=ending,
         states=len(walk.states),
@@ -60,8 +61,8 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         could_fail=tally.could_fail,
         succeeded_steps=[(step.user, step.step) for step in tally.succeeded_steps],
         busy_steps=[(step.user, step.step) for step in tally.busy_steps],
-        unmerged_because=search.forgetting.reason,
-        delayed_because=search.delayed_because,
+        unmerged_because=search.forgetting.reason if has_used_adapter else None,
+        delayed_because=search.delayed_because if has_used_adapter else None,
     )
 
 
