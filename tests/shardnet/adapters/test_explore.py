@@ -26,6 +26,8 @@ from tests.shardnet.adapters.support import (
 )
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
+DELAYS = {"search": "delays"}
+"""This search runs each order of the jobs on the real chains, so a test can count them."""
 
 
 def rebasing_vault(network, version):
@@ -60,7 +62,7 @@ def rebasing_vault(network, version):
 def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     users, invariant = rebasing_vault(network, "5.3.0")
     with pytest.raises(OrderFailed) as failed:
-        network.explore(users, invariant)
+        network.explore(users, invariant, **DELAYS)
     assert failed.value.exploration.summary == "Ran 4 orders (all that are distinct), and 1 failed."
     assert sorted(failed.value.lines[:2]) == ["alice bridges 10", "keeper adds yield and rebases"]
     assert failed.value.lines[2:] == ("shard 1 runs the job from line 2", "shard 1 runs the job from line 1")
@@ -73,7 +75,7 @@ def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
 
 @ON_BOTH_KINDS
 def test_hyperlane_5_8_0_passes_in_every_order(network):
-    exploration = network.explore(*rebasing_vault(network, "5.8.0"))
+    exploration = network.explore(*rebasing_vault(network, "5.8.0"), **DELAYS)
     assert exploration.summary == "Ran 4 orders (all that are distinct), and none failed."
 
 
@@ -88,8 +90,8 @@ def test_the_ordered_option_leaves_one_order(network):
         assert mirror.on[1].read.rate() == 2
 
     with pytest.raises(OrderFailed, match=r"Ran 2 orders .* and 1 failed"):
-        network.explore({"owner": [publishes(mirror, rate) for rate in (1, 2)]}, newest_wins)
-    assert network.explore({"owner": [publishes(mirror, rate, is_ordered=True) for rate in (1, 2)]}, newest_wins).orders == 1
+        network.explore({"owner": [publishes(mirror, rate) for rate in (1, 2)]}, newest_wins, **DELAYS)
+    assert network.explore({"owner": [publishes(mirror, rate, is_ordered=True) for rate in (1, 2)]}, newest_wins, **DELAYS).orders == 1
 
 
 @ON_BOTH_KINDS
@@ -103,7 +105,7 @@ def test_a_failed_job_is_retried_once_it_can_succeed(network):
     def rate_has_arrived():
         assert mirror.on[1].read.rate() == 1
 
-    assert network.explore(users, rate_has_arrived).summary == "Ran 6 orders (all that are distinct), and none failed."
+    assert network.explore(users, rate_has_arrived, **DELAYS).summary == "Ran 6 orders (all that are distinct), and none failed."
     with pytest.raises(OrderFailed, match=r"runs the job from line \d, which fails: Paused\(\)  \[lzReceive\]"):
         network.explore(users, rate_has_arrived, retries=False)
 
@@ -134,7 +136,7 @@ def test_a_compose_call_is_a_move_of_its_own(network):
         for name, who in (("alice", alice), ("bob", bob))
     }
     with pytest.raises(OrderFailed, match=r"Ran 12 orders \(all that are distinct\), and 8 failed") as failed:
-        network.explore(users, lambda: (deposits.read.credit(alice), deposits.read.credit(bob)) == (COIN, COIN), shrink=False)
+        network.explore(users, lambda: (deposits.read.credit(alice), deposits.read.credit(bob)) == (COIN, COIN), shrink=False, **DELAYS)
     assert {"alice>1.1.1", "bob>1.1.1"} <= set(failed.value.replay.split(","))
 
 
@@ -154,7 +156,7 @@ def test_every_permutation_of_jobs_runs_and_the_network_is_restored(network, sta
         for payload in (b"a", b"b" * 3_000, b"c"):
             send(adapter, 0, 1, recorder.address, payload, value=5)
 
-    assert network.explore({"alice": [Step("sends three", send_three, shard=0)]}, note_order).is_complete
+    assert network.explore({"alice": [Step("sends three", send_three, shard=0)]}, note_order, **DELAYS).is_complete
     assert len(seen) == len(set(seen)) == 6
     assert {len(order) for order in seen} == {3}
     send(adapter, 0, 1, recorder.address, b"after")
@@ -167,7 +169,7 @@ def test_a_job_that_never_succeeds_gets_a_caution(network):
     recorder.write.setMode(Mode.REVERT, b"")
     step = Step("sends", lambda: send(network.adapter("hyperlane"), 0, 1, recorder.address, b""), shard=0)
     caution = 'In every order, the job of handle from "alice sends" fails on shard 1: Refused()'
-    assert network.explore({"alice": [step]}, lambda: True).summary.splitlines()[1:] == [caution]
+    assert network.explore({"alice": [step]}, lambda: True, **DELAYS).summary.splitlines()[1:] == [caution]
 
 
 def test_a_native_drop_is_a_move(network):
@@ -188,7 +190,7 @@ def test_the_jobs_of_an_adapter_that_a_step_deploys_are_searched(network):
         for payload in (b"a", b"b"):
             send(mailbox, 0, 1, recorder.address, payload)
 
-    assert network.explore({"alice": [Step("sends two", deploy_and_send)]}, lambda: count(recorder, b"b") == 1).orders == 2
+    assert network.explore({"alice": [Step("sends two", deploy_and_send)]}, lambda: count(recorder, b"b") == 1, **DELAYS).orders == 2
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -203,7 +205,7 @@ def test_the_reduced_search_sees_every_outcome_of_a_step_that_notices_an_arrival
 
     rates = []
     users = {"owner": [publishes(mirror, 7)], "admin": [Step("clears", clear, shard=1)]}
-    assert network.explore(users, lambda: rates.append(mirror.on[1].read.rate()), seed=seed).is_complete
+    assert network.explore(users, lambda: rates.append(mirror.on[1].read.rate()), seed=seed, **DELAYS).is_complete
     assert sorted(rates) == [0, 7, 7]
 
 

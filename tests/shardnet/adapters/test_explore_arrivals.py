@@ -1,4 +1,4 @@
-"""With `delay_arrivals`, a change of settings can overtake an adapter's message."""
+"""Unless `delay_arrivals` is off, a change of settings can overtake an adapter's message."""
 
 from functools import partial
 
@@ -16,8 +16,12 @@ STRANGER = "0x" + "77" * 20
 
 
 @pytest.mark.parametrize("network", ["strict"], indirect=True)
-@pytest.mark.parametrize("search", ["states", "delays"])
-def test_a_message_in_flight_misses_raised_confirmations(network, search):
+@pytest.mark.parametrize(
+    ("search", "immediate", "delayed"),
+    [(None, {"delay_arrivals": False}, {}), ("delays", {}, {"delay_arrivals": True})],
+    ids=["default", "delays"],
+)
+def test_a_message_in_flight_misses_raised_confirmations(network, search, immediate, delayed):
     endpoint = network.adapter("layerzero")
     token = network.deploy_everywhere("OmniToken", [endpoint, network.accounts[0]])
     for shard in (0, 1):
@@ -29,10 +33,10 @@ def test_a_message_in_flight_misses_raised_confirmations(network, search):
 
     sends = Step("sends", partial(send_oft, token.on[0], endpoint.ids[1], STRANGER, COIN), 0)
     users = {"alice": [sends], "owner": [raises(0, "send_library"), raises(1, "receive_library")]}
-    explore = partial(network.explore, users, lambda: token.on[1].read.balanceOf(STRANGER) == COIN, **STATES | {"search": search})
-    assert explore().is_complete
+    explore = partial(network.explore, users, lambda: token.on[1].read.balanceOf(STRANGER) == COIN, search=search)
+    assert explore(**immediate).is_complete
     with pytest.raises(OrderFailed) as found:
-        explore(delay_arrivals=True, shrink=False)
+        explore(**delayed, shrink=False)
     assert found.value.lines[:4] == (
         "alice sends",
         "owner configures the send_library",
@@ -40,7 +44,7 @@ def test_a_message_in_flight_misses_raised_confirmations(network, search):
         "shard 1 receives the adapter's message from line 1",
     )
     with pytest.raises(OrderFailed) as replayed:
-        explore(delay_arrivals=True, replay=found.value.replay)
+        explore(replay=found.value.replay)
     assert replayed.value.lines == found.value.lines
 
 
@@ -63,5 +67,5 @@ def test_jobs_have_the_same_outcomes_in_the_search_over_states(network, standard
         return *received, network.shards[1].balance(recorder), *[(job.state, job.reason) for job in network.jobs()]
 
     real, _ = seen_by(explore, describe, search="delays", orders_max=1000)
-    assert seen_by(explore, describe, **STATES)[0] == real
+    assert seen_by(explore, describe, **STATES, merge_adapter_states=False)[0] == real
     assert len(real) >= 5

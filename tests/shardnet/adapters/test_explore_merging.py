@@ -11,7 +11,7 @@ from tests.shardnet.adapters.test_explore import rebasing_vault
 from tests.shardnet.states.support import STATES
 
 pytestmark = [pytest.mark.release, pytest.mark.e2e]
-MERGED = STATES | {"merge_adapter_states": True, "orders_max": 1}
+MERGED = STATES | {"orders_max": 1}
 """Only the serial order runs on the real chains, so everything else is the model's finding."""
 
 
@@ -25,7 +25,7 @@ def test_the_bug_of_hyperlane_5_3_0_is_found(network):
 @ON_BOTH_KINDS
 def test_hyperlane_5_8_0_passes_with_fewer_states(network):
     explore = partial(network.explore, *rebasing_vault(network, "5.8.0"))
-    assert explore(**MERGED).states < explore(**STATES).states
+    assert explore(**MERGED).states < explore(**MERGED, merge_adapter_states=False).states
 
 
 @ON_BOTH_KINDS

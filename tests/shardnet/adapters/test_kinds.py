@@ -88,7 +88,7 @@ def test_the_search_runs_a_strict_native_drop_as_a_job_before_its_message(networ
     recorder = network.deploy("Recorder", shard=1)
     step = Step("sends", lambda: send(endpoint, 0, 1, recorder.address, b"", drops=[(FIRST, 5)]), shard=0)
     with pytest.raises(OrderFailed, match=r"Ran 1 order (.*\n)+.*\[nativeDrop.*\n.*\[lzReceive"):
-        network.explore({"alice": [step]}, lambda: False, shrink=False)
+        network.explore({"alice": [step]}, lambda: False, search="delays", shrink=False)
 
 
 def test_with_more_gas_the_search_finds_the_bug_of_a_heavy_recipient(network):

@@ -3,16 +3,15 @@
 from enum import IntEnum
 from functools import partial
 from random import Random
-from unittest.mock import patch
 
 import pytest
 from eth_abi import encode
 
+from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.testing import OrderFailed, Step
-from shardnet.testing.orders.states import ClosureRunner
 from tests.shardnet.adapters.support import NOBODY, hyperlane_metadata, interoperable, lz_options, padded
-from tests.shardnet.states.support import STATES, call_data, seen_by
+from tests.shardnet.states.support import STATES, call_data, watching_tasks
 
 Operation = IntEnum("Operation", "ADD MIX SET ADD_IF_EVEN KEEP_OUTPUT KEEP_BALANCE COMPOSE", start=0)
 JOB_GAS = 2_000_000
@@ -125,38 +124,43 @@ class Couriers:
     def compare(self, users, describe, **options):
         """Assert that the merged search has exactly the outcomes of the exact one, and that its way to one of them is real.
 
-        Return the number of outcomes, the exact search's number of states, and the report of the merged search.
+        Return the number of outcomes, the exact search's number of states, and the exploration of the merged search.
         """
-        explore = partial(self.network.explore, users, **STATES, orders_max=1, shrink=False, **options)
+        explore = self._explorer(users, options)
         outcomes = []
-        _, exact = seen_by(explore, lambda: outcomes.append(describe()))
+        exact = explore(lambda: outcomes.append(describe()), merge_adapter_states=False)
         # The first is from the serial order on the real chains. Exact keys may grow too, but they never merge with a wrong result.
         serial, *modelled = outcomes
         wanted = next((each for each in reversed(modelled) if each != serial), serial)
         seen = set()
-        replies = []
-        search = ClosureRunner.search
 
-        def search_afresh(*arguments):
-            seen.clear()
-            replies.append(None)
-            replies[-1] = search(*arguments)
-            return replies[-1]
-
-        def invariant():
+        def is_not_wanted():
             outcome = describe()
-            is_searching = replies == [None]
-            seen.update([outcome] if is_searching else [])
-            assert outcome in modelled or not is_searching
-            assert outcome != wanted
+            if is_in_model():
+                seen.add(outcome)
+            return outcome != wanted
 
-        with patch.object(ClosureRunner, "search", search_afresh), pytest.raises(OrderFailed) as raised:
-            explore(invariant, merge_adapter_states=True)
-        (reply,) = replies
+        with watching_tasks() as is_in_model, pytest.raises(OrderFailed, match="the check returned False") as raised:
+            explore(is_not_wanted)
         assert raised.value.exploration.is_complete
         assert seen >= set(modelled), "the merged search has lost an outcome"
-        assert len(reply["report"]["failures"]) == 1, "the merged search has invented an outcome"
-        return len(set(modelled)), exact.states, reply["report"]
+        if seen > set(modelled):
+            # An attempt may invent outcomes, provided that the search then starts again and discards them.
+            assert explore(lambda: describe() in modelled).is_complete
+        return len(set(modelled)), exact.states, raised.value.exploration
+
+    def error_at_limit(self, users, describe, states_max, **options):
+        """Return the error of a merged search that exceeds `states_max`. It says why states could not merge fully."""
+
+        def reads():
+            describe()
+
+        with pytest.raises(UserError, match="stopped at the limit of states") as raised:
+            self._explorer(users, options)(reads, states_max=states_max)
+        return str(raised.value)
+
+    def _explorer(self, users, options):
+        return partial(self.network.explore, users, **STATES | {"orders_max": 1, "shrink": False, "delay_arrivals": False} | options)
 
     def _message(self, destination, payload):
         """Return the call data with which the adapter sends a payload to the `Courier` on a shard."""

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from unittest.mock import patch
@@ -10,13 +11,13 @@ from eth_abi import encode
 
 from primitives.hashing import keccak256
 from shardnet.testing import Step
-from shardnet.testing.orders.states import ClosureRunner
+from shardnet.testing.explore.tasks import Tasks
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
-from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KIT = ROOT / "shardnet" / "kit"
-STATES = {"search": "states", "seconds_max": HANG_TIMEOUT_SECONDS}
+STATES = {"search": "states"}
+"""With this option, a scenario that the model cannot run is an error."""
 
 
 def compile_probes(folder):
@@ -49,19 +50,26 @@ def users(**actions):
     return {user: [Step(f"acts {at + 1}", action) for at, action in enumerate(own)] for user, own in actions.items()}
 
 
+@contextmanager
+def watching_tasks():
+    """Yield a function that tells a running step or check whether it is in the model, as opposed to on the real chains."""
+    with patch.object(Tasks, "answer", autospec=True, side_effect=Tasks.answer) as answer:
+
+        def is_in_model():
+            _, _, task = answer.call_args.args
+            return not task.keeps_error
+
+        yield is_in_model
+
+
 def seen_by(explore, observe, **options):
     """Return all results of `observe` as an invariant, and the exploration. For a search over states, its real orders do not count."""
-    seen = set()
-    search = ClosureRunner.search
-
-    def search_afresh(*arguments):
-        seen.clear()
-        return search(*arguments)
-
-    with patch.object(ClosureRunner, "search", search_afresh):
-        exploration = explore(lambda: seen.add(observe()), **options)
+    real = set()
+    modelled = set()
+    with watching_tasks() as is_in_model:
+        exploration = explore(lambda: (modelled if is_in_model() else real).add(observe()), **options)
     assert exploration.is_complete
-    return seen, exploration
+    return real if exploration.states is None else modelled, exploration
 
 
 class Probes:

@@ -1,4 +1,4 @@
-"""A pass names the simplifications that the scenario has touched, and what the model lacks is refused."""
+"""A pass names the simplifications that the scenario has touched, and the model refuses what it lacks."""
 
 import re
 from contextlib import suppress
@@ -30,40 +30,29 @@ def test_a_plain_pass_is_one_line(probes):
 def test_a_deadline_in_blocks_is_named(probes):
     _, number = probes.explore(users(bob=[probes.there.write.noteNumber])).summary.splitlines()
     reader = f"Probe at {probes.there.address} on shard 1"
-    assert number == f"Assumption: only steps, deliveries and jobs add blocks. The block number is read by {reader}."
-
-
-def test_a_contract_that_reads_the_time_is_named(probes):
-    scenario = users(alice=[probes.asks("addIfLater()")], bob=[probes.there.write.noteTime])
-    _, time, sharing, _ = probes.explore(scenario, **SERIAL).summary.splitlines()
-    probe = f"Probe at {probes.there.address} on shard 1"
-    assert time == f"Assumption: only steps move the clock. The time is read by {probe}."
-    assert sharing.startswith("Each message ran in a block of its own")
-    assert probe in sharing
+    remedy = "to test a deadline, add a step that mines"
+    assert number == f"Assumption: only steps and messages add blocks. The block number is read by {reader}: {remedy}."
 
 
 def test_the_real_orders_may_find_what_the_model_cannot(probes):
     with pytest.raises(OrderFailed) as raised:
         probes.explore(toggling(probes, *[probes.asks("addIfFeeChanged()")] * 2), lambda: probes.there.read.count() == 0)
-    _, fee, real = raised.value.exploration.summary.splitlines()
-    assert fee == f"Assumption: base fees never change. A fee is read or quoted by Probe at {probes.there.address} on shard 1."
+    _, real = raised.value.exploration.summary.splitlines()
     assert real.startswith("An order on the real chains failed all the same")
 
 
 def test_a_failure_that_is_not_real_is_an_error(probes):
-    with pytest.raises(UserError, match=r"(?s)base fees never change.*passes on the real chains.*\n  1\. alice acts 1\n") as raised:
+    with pytest.raises(UserError, match=r"passes on the real chains, where time and base fees change.*\n  1\. alice acts 1\n") as raised:
         probes.explore(users(alice=[probes.asks("addIfFeeChanged()")] * 2), lambda: probes.there.read.count() == 1)
     assert not isinstance(raised.value, OrderFailed)
 
 
-def test_reads_of_balances_and_blocks_are_named(probes):
+def test_reads_of_balances_and_blocks_add_no_line(probes):
     def reads():
         probes.far.balance(probes.there)
         probes.far.rpc("eth_getBlockByNumber", "latest", False)
 
-    _, balance, block = probes.explore(users(bob=[probes.opens]), reads).summary.splitlines()
-    assert balance.endswith("A step or check reads a balance or a gas price.")
-    assert block.endswith("A step or check reads a block.")
+    assert "\n" not in probes.explore(users(bob=[probes.opens]), reads).summary
 
 
 @pytest.mark.parametrize("runs", [2, 6])
@@ -85,11 +74,15 @@ def test_a_variable_that_a_step_passes_to_a_check_is_an_error(probes):
         probes.explore(toggling(probes, keeps), lambda: not kept["was open"], **SERIAL)
 
 
-def test_a_quote_of_a_fee_is_named(probes):
-    _, fee = probes.explore(users(alice=[probes.here.write.noteQuote, probes.asks("add()")])).summary.splitlines()
-    assert fee.endswith(f"A fee is read or quoted by Probe at {probes.here.address} on shard 0.")
+def test_a_read_of_the_base_fee_is_named(probes):
+    _, fee = probes.explore(users(bob=[probes.there.write.addIfFeeChanged])).summary.splitlines()
+    reader = f"Probe at {probes.there.address} on shard 1"
+    assert fee == f"Assumption: base fees never change. A fee is read by {reader}: test other fees without explore."
+
+
+def test_a_quote_of_a_fee_adds_no_line(probes):
     quotes = partial(probes.far.call, "0x" + OUTBOX.hex(), call_data("quote(uint32,uint64)", 0, 100_000))
-    assert "A fee is read or quoted by the account at" in probes.explore(users(bob=[probes.opens]), quotes).summary
+    assert "\n" not in probes.explore(users(alice=[probes.here.write.noteQuote, probes.asks("add()")]), quotes).summary
 
 
 def test_a_check_that_keeps_a_variable_is_an_error(probes):
@@ -123,8 +116,19 @@ def test_each_reason_of_a_step_that_always_reverts_is_named(probes):
 
 
 def test_a_real_failure_is_reported_although_the_search_is_refused(probes):
-    with pytest.raises(OrderFailed, match=r"^One of the first orders .*\n.* cannot run, because a contract reads block.prevrandao"):
+    with pytest.raises(OrderFailed, match=r"^Ran 1 order \(all that are distinct\), and 1 failed\.\nShortest failing order:"):
         probes.explore(users(alice=[probes.asks("noteRandom()")]), lambda: False)
+
+
+def test_by_default_a_refused_scenario_must_complete_on_the_real_chains(probes):
+    explore = partial(probes.explore, users(alice=[probes.asks("noteRandom()")], bob=[probes.opens]), search=None)
+    exploration = explore()
+    reason, counts = exploration.summary.splitlines()
+    assert re.fullmatch(r'The search over states cannot run, because .*block\.prevrandao.*, so "delays" ran on the real chains\.', reason)
+    assert counts == "Ran 3 orders (all that are distinct), and none failed."
+    assert (exploration.is_complete, exploration.states) == (True, None)
+    with pytest.raises(UserError, match=r"nothing is proven: .*raise orders_max"):
+        explore(**SERIAL)
 
 
 @pytest.mark.parametrize(

@@ -1,12 +1,12 @@
-"""Every search cautions about the blind spots that a scenario touches. The searches over orders do so outside their summary."""
+"""Every search cautions if messages could share a block, and fails for a message that nothing relays or a failed Solidity `assert`."""
 
-import re
 from functools import partial
 
 import pytest
 
+from primitives.errors import UserError
 from shardnet.testing import OrderFailed
-from shardnet.testing.orders.cautions import unreported
+from shardnet.testing.explore.cautions import unreported
 from tests.shardnet.adapters.support import send
 from tests.shardnet.states.support import call_data, users
 
@@ -25,13 +25,13 @@ def cautions_of(probes, capsys, scenario, search="delays"):
     summary = probes.explore(scenario, search=search).summary
     printed = capsys.readouterr()
     assert printed.out == summary + "\n"
-    assert "\n" not in summary
-    assert printed.err.splitlines() == list(unreported)
+    assert SHARING not in summary
+    assert printed.err.splitlines() == [each for each in unreported if each != summary]
     unreported.clear()
     return [line.removeprefix("Caution: ") for line in printed.err.splitlines()]
 
 
-@pytest.mark.parametrize("search", ["delays", "random"])
+@pytest.mark.parametrize("search", ["delays", "random", "states"])
 @pytest.mark.parametrize("function", ["noteTime()", "noteNumber()"])
 def test_a_delivery_that_reads_its_block_gets_a_caution(probes, capsys, search, function):
     (caution,) = cautions_of(probes, capsys, users(alice=[probes.asks(function)] * 2), search)
@@ -60,30 +60,31 @@ def test_an_adapter_is_no_cause_but_its_application_is(probes, capsys, standard,
 
 
 @pytest.mark.parametrize(("is_hyperlane", "name"), [(False, "LayerZero endpoint"), (True, "Hyperlane mailbox")])
-def test_a_message_that_nothing_relays_gets_a_caution(probes, capsys, is_hyperlane, name):
+def test_a_message_that_nothing_relays_fails_the_test(probes, capsys, is_hyperlane, name):
     here, there = probes.network.deploy_everywhere("Foreign").on
     sends = partial(here.write.send, is_hyperlane, 1)
     expected = f"The {name} at {here.address} on shard 0 sent a message that never arrived, because nothing relays it"
-    (caution,) = cautions_of(probes, capsys, users(alice=[sends, partial(there.write.relay, is_hyperlane, 2)]))
-    assert caution.startswith(expected)
+    with pytest.raises(UserError, match=expected):
+        probes.explore(users(alice=[sends, partial(there.write.relay, is_hyperlane, 2)]), search="delays")
     assert cautions_of(probes, capsys, users(alice=[sends, partial(there.write.relay, is_hyperlane, 1)])) == []
-    assert probes.explore(users(alice=[sends])).summary.splitlines()[1].startswith(expected)
-    assert not capsys.readouterr().err
+    with pytest.raises(UserError, match=expected):
+        probes.explore(users(alice=[sends]))
     # In its serial order, this scenario sends nothing.
-    rarely = users(alice=[probes.if_open(sends)], bob=[probes.opens])
-    assert probes.explore(rarely, orders_max=1).summary.splitlines()[1].startswith(expected)
+    with pytest.raises(UserError, match=expected):
+        probes.explore(users(alice=[probes.if_open(sends)], bob=[probes.opens]), orders_max=1)
 
 
 @pytest.mark.parametrize("place", ["call", *(pytest.param(each, marks=pytest.mark.release) for each in ("step", "job", "recovery"))])
-def test_a_failed_assert_is_a_caution_whose_replay_repeats_it(probes, place):
+def test_a_failed_assert_fails_the_test_and_its_replay(probes, place):
     actions = {"call": probes.asks("assertClosed()")}
     if place == "job":
         actions["job"] = partial(send, probes.network.adapter("hyperlane", strict=False), 0, 1, probes.there.address, b"")
     action = actions.get(place, probes.there.write.assertClosed)
     scenario = users(alice=[probes.closes if place == "recovery" else action], bob=[probes.opens])
     options = {"recover": users(all=[action])["all"]} if place == "recovery" else {}
-    summary = probes.explore(scenario, orders_max=1, **options).summary
-    ((number, replay),) = re.findall(r"Caution: a Solidity assert fails in line (\d) of replay='(.*)'", summary)
+    with pytest.raises(OrderFailed, match="Solidity assert") as found:
+        probes.explore(scenario, orders_max=1, **options)
+    assert found.value.lines[-1].endswith(": assert(false)")
     with pytest.raises(OrderFailed) as replayed:
-        probes.explore(scenario, lambda: False, replay=replay, **options)
-    assert replayed.value.lines[int(number) - 1].endswith(": assert(false)")
+        probes.explore(scenario, replay=found.value.replay, **options)
+    assert replayed.value.lines == found.value.lines

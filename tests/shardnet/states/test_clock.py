@@ -1,4 +1,4 @@
-"""If a contract reads the time, a second search takes one second per block."""
+"""If the time matters to a contract, a second search takes one second per block."""
 
 from functools import partial
 
@@ -6,17 +6,11 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.testing import OrderFailed
-from shardnet.testing.orders import states
 from tests.shardnet.states.support import users
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 SERIAL = {"orders_max": 1}
 SECOND = "With one second per block, searched"
-
-
-@pytest.fixture
-def tiny_limit(monkeypatch):
-    monkeypatch.setattr(states, "CLOCK_STATES_MAX", 2)
 
 
 def late_addition(probes):
@@ -37,29 +31,31 @@ def test_a_bug_that_needs_time_to_pass_fails_the_test(probes):
 
 
 @pytest.mark.parametrize("fail_fast", [False, pytest.param(True, marks=pytest.mark.release)])
-def test_a_failure_that_needs_equal_timestamps_is_a_caution(probes, fail_fast):
-    summary = two_updates(probes)(fail_fast=fail_fast).summary
-    assert "\nCaution: this order fails only if blocks have equal timestamps" in summary
-    assert "4. shard 1 receives the call from line 3  [addIfNewer]\nThen, in this or a similar order: AssertionError: " in summary
+def test_a_failure_that_needs_equal_timestamps_fails_the_test_and_its_replay(probes, fail_fast):
+    with pytest.raises(OrderFailed, match="\nThis order needs equal timestamps") as found:
+        two_updates(probes)(fail_fast=fail_fast)
+    assert SECOND not in str(found.value)
+    assert not found.value.exploration.is_complete
+    assert found.value.replay == "alice,0>1,alice,0>1,equal>timestamps"
+    with pytest.raises(OrderFailed) as replayed:
+        two_updates(probes)(replay=found.value.replay)
+    assert replayed.value.lines == found.value.lines
+    two_updates(probes)(replay=found.value.replay.removesuffix(",equal>timestamps"))
 
 
-@pytest.mark.usefixtures("tiny_limit")
-def test_that_failure_is_an_error_until_the_second_search_is_complete(probes):
-    with pytest.raises(UserError, match=r"(?s)passes on the real chains.*pass advance_clock=True") as raised:
-        two_updates(probes)()
-    assert "make the checks independent" not in str(raised.value)
-    assert "equal timestamps" in two_updates(probes)(advance_clock=True).summary
+def test_a_pass_without_the_second_search_is_incomplete_and_names_the_contract(probes):
+    exploration = late_addition(probes)(advance_clock=False)
+    assert not exploration.is_complete
+    reader = f"Probe at {probes.there.address} on shard 1"
+    assert exploration.summary.splitlines()[1:] == [f"Assumption: only steps move the clock. The time is read by {reader}."]
 
 
-@pytest.mark.usefixtures("tiny_limit")
-def test_an_incomplete_second_search_is_a_caution_that_names_the_option(probes):
-    exploration = late_addition(probes)()
-    assert exploration.is_complete
-    assert exploration.summary.startswith(f"Searched {exploration.states} states (every order)")
-    assert "(stopped at the limit of states)" in exploration.summary
-    assert exploration.summary.endswith("may remain. To search them all, pass advance_clock=True.")
-    with pytest.raises(OrderFailed):
-        late_addition(probes)(advance_clock=True)
+def test_an_incomplete_second_search_fails_the_test(probes):
+    explore = partial(probes.explore, users(alice=[probes.here.write.noteTime] * 2, bob=[probes.there.write.noteTime] * 2), **SERIAL)
+    first = explore(advance_clock=False)
+    counts = rf"^Searched .*\(every order\).*\n{SECOND} .*\(stopped at the limit of states\).*\n"
+    with pytest.raises(UserError, match=counts + r".*nothing is proven: .*raise states_max, .*advance_clock=False"):
+        explore(states_max=first.states)
 
 
 @pytest.mark.release
@@ -72,26 +68,27 @@ def test_the_option_counts_the_second_search(probes):
 
 
 @pytest.mark.release
-def test_a_refusal_of_the_second_search_is_an_error_only_with_the_option(probes):
+def test_a_refusal_of_the_second_search_is_no_pass(probes):
     def reads_later():
         return probes.there.read.count() and probes.there.write.noteRandom()
 
     scenario = users(bob=[probes.there.write.noteTime, probes.there.write.addIfLater, reads_later])
-    summary = probes.explore(scenario).summary
-    assert "Caution: the search with one second per block did not finish." in summary
-    assert "In every order of this search, but not on the real chains, bob acts 3, which sends no transaction" in summary
     with pytest.raises(UserError, match=r"reads block\.prevrandao"):
-        probes.explore(scenario, advance_clock=True)
+        probes.explore(scenario)
+    assert probes.explore(scenario, search=None).summary.endswith("Ran 1 order (all that are distinct), and none failed.")
+    summary = probes.explore(scenario, advance_clock=False).summary
+    assert "In every order of this search, but not on the real chains, bob acts 3, which sends no transaction" in summary
 
 
-def test_a_step_that_succeeds_only_on_the_real_chains_is_named(probes):
+def test_a_step_that_needs_time_to_pass_is_named_only_without_the_second_search(probes):
     def claims():
         probes.mines()
         probes.there.read.requireLater()
 
-    lines = probes.explore(users(bob=[probes.there.write.noteTime, claims])).summary.splitlines()
-    assert lines[-2] == "In every order of this search, but not on the real chains, bob acts 2, which reverts: too early"
-    assert lines[-1].startswith(SECOND)
+    explore = partial(probes.explore, users(bob=[probes.there.write.noteTime, claims]))
+    caution = "In every order of this search, but not on the real chains, bob acts 2, which reverts: too early"
+    assert explore(advance_clock=False).summary.splitlines()[-1] == caution
+    assert explore().summary.splitlines()[-1].startswith(SECOND)
 
 
 def test_a_block_follows_its_parent_by_a_second_and_never_precedes_the_clock(probes):

@@ -1,6 +1,7 @@
-"""With `merge_adapter_states`, keys forget the history of adapters until something reads it."""
+"""Keys forget the history of adapters until something reads it."""
 
 import json
+import re
 from functools import partial
 
 import pytest
@@ -39,14 +40,22 @@ def two_senders(couriers, operation=Operation.ADD):
     return {name: [couriers.sends(user, [0, 1], operation, 1 + user)] for user, name in enumerate(("alice", "bob"))}
 
 
+def assert_restarts(couriers, users, describe, reason, **options):
+    """Assert that merging loses no outcome, and that the error at a limit gives `reason`. Return the number of outcomes."""
+    outcomes, _, merged = couriers.compare(users, describe, **options)
+    error = couriers.error_at_limit(users, describe, merged.states - 1, **options)
+    assert reason in error.partition("States with adapters could not merge fully, because ")[2]
+    return outcomes
+
+
 @long
 def test_orders_that_differ_only_in_history_merge(couriers):
     def describe():
         return couriers.describe(), len(couriers.network.jobs())
 
-    _, exact_states, report = couriers.compare(two_senders(couriers), describe)
+    _, exact_states, merged = couriers.compare(two_senders(couriers), describe)
     # Each message is unsent, pending or done.
-    assert (report["states"], report["outcomes"], report["unmergedBecause"]) == (9, 1, None)
+    assert (merged.states, merged.outcomes) == (9, 1)
     assert exact_states > 9
 
 
@@ -67,11 +76,9 @@ def test_a_read_of_forgotten_data_starts_the_search_again(couriers, kind, reason
     users = two_senders(couriers)
     read = couriers.reads(users["alice"][0])[kind]
     if reader == "contract":
-        outcomes, _, report = couriers.compare(users, couriers.describe, recover=[couriers.read_by_contract(*read)])
+        assert assert_restarts(couriers, users, couriers.describe, reason, recover=[couriers.read_by_contract(*read)]) > 1
     else:
-        outcomes, _, report = couriers.compare(users, couriers.read_by_check(*read))
-    assert outcomes > 1
-    assert reason in report["unmergedBecause"]
+        assert assert_restarts(couriers, users, couriers.read_by_check(*read), reason) > 1
 
 
 @release
@@ -83,9 +90,7 @@ def test_so_does_a_request_that_shows_it(couriers, kind):
         "block": lambda: couriers.network.shards[1].rpc("eth_getBlockByNumber", "latest", False)["transactions"][0],
         "storage": partial(couriers.network.shards[0].rpc, "eth_getStorageAt", couriers.adapter.address, slot, "latest"),
     }
-    outcomes, _, report = couriers.compare(two_senders(couriers), reads[kind])
-    assert outcomes > 1
-    assert kind in report["unmergedBecause"]
+    assert assert_restarts(couriers, two_senders(couriers), reads[kind], kind) > 1
 
 
 @release
@@ -93,25 +98,22 @@ def test_so_does_a_call_that_has_the_adapter_as_its_sender(couriers):
     users = two_senders(couriers)
     shard, adapter, data = couriers.reads(users["alice"][0])["delivered"]
     call = {"from": adapter, "to": adapter, "data": "0x" + data.hex()}
-    outcomes, _, report = couriers.compare(users, partial(couriers.network.shards[shard].rpc, "eth_call", call, "latest"))
-    assert outcomes == 2
-    assert "calls delivered" in report["unmergedBecause"]
+    calls = partial(couriers.network.shards[shard].rpc, "eth_call", call, "latest")
+    assert assert_restarts(couriers, users, calls, "calls delivered") == 2
 
 
 @release
 def test_so_does_a_list_of_jobs_that_is_not_empty(couriers):
     users = two_senders(couriers)
     users["carol"] = [couriers.read_by_contract(*couriers.reads(users["alice"][0])["the pending jobs"])]
-    assert "lists the jobs" in couriers.compare(users, couriers.describe)[2]["unmergedBecause"]
+    assert_restarts(couriers, users, couriers.describe, "lists the jobs")
 
 
 @release
 @pytest.mark.parametrize("couriers", [True], indirect=True)
 def test_so_does_a_security_module(couriers):
     couriers.on[1].write.becomeModule()
-    outcomes, _, report = couriers.compare(two_senders(couriers), couriers.describe)
-    assert outcomes == 2
-    assert "security module" in report["unmergedBecause"]
+    assert assert_restarts(couriers, two_senders(couriers), couriers.describe, "security module") == 2
 
 
 @release
@@ -119,9 +121,7 @@ def test_the_recovery_retries_the_oldest_job_first(couriers):
     # Both jobs fail until the recovery has made the value odd. The first retry then makes the second one fail again.
     users = {name: [couriers.sends(user, [0, 1], Operation.ADD_IF_EVEN, 1 + 2 * user)] for user, name in enumerate(("alice", "bob"))}
     recover = [Step("adds", partial(couriers.on[1].write.run, Operation.ADD, 1, couriers.address, 0, b""))]
-    outcomes, _, report = couriers.compare(users, couriers.describe, recover=recover)
-    assert outcomes == 2
-    assert "the recovery" in report["unmergedBecause"]
+    assert assert_restarts(couriers, users, couriers.describe, "the recovery", recover=recover) == 2
 
 
 @release
@@ -130,7 +130,7 @@ def test_a_payment_that_only_some_orders_can_afford(couriers):
     alice = couriers.network.accounts[1]
     here = couriers.network.shards[0]
     balances = set()
-    couriers.network.explore(users, lambda: balances.add(here.balance(alice)), **STATES)
+    couriers.network.explore(users, lambda: balances.add(here.balance(alice)), **STATES, merge_adapter_states=False, delay_arrivals=False)
     call = {"from": alice, "to": couriers.address, "value": hex(max(balances))}
 
     def can_pay():
@@ -139,20 +139,16 @@ def test_a_payment_that_only_some_orders_can_afford(couriers):
         except UserError:
             return False
 
-    outcomes, _, report = couriers.compare(users, can_pay)
-    assert outcomes == 2
-    assert "fees may use up the coins" in report["unmergedBecause"]
+    assert assert_restarts(couriers, users, can_pay, "fees may use up the coins") == 2
 
 
 @release
-def test_the_error_at_a_limit_names_the_option_or_says_why_states_cannot_merge(couriers):
-    explore = partial(couriers.network.explore, two_senders(couriers), lambda: True, **STATES, orders_max=1, megabytes_max=1e-6)
-    with pytest.raises(UserError, match=r"too large.*\n.*pass merge_adapter_states=True"):
-        explore()
+def test_the_error_at_a_limit_says_if_an_adapter_cannot_merge(couriers):
+    error_at_limit = partial(couriers.error_at_limit, two_senders(couriers), couriers.describe, 2)
+    assert "merge" not in error_at_limit()
     for shard in couriers.network.shards:
         shard.rpc("anvil_setCode", couriers.adapter.address, shard.rpc("eth_getCode", couriers.adapter.address, "latest") + "00")
-    with pytest.raises(UserError, match=r"too large.*\n.*could not merge fully, because the adapter at .* the kit has compiled"):
-        explore(merge_adapter_states=True)
+    assert re.search(r"nothing is proven.*\n.*could not merge fully, because the adapter at .* the kit has compiled", error_at_limit())
 
 
 def test_a_balance_is_remembered_once_the_forgotten_fees_could_exceed_what_it_can_spare():

@@ -24,9 +24,9 @@ def compare(folder, standard, is_strict, shards, seeds):
         for seed in seeds:
             users, options, describe = couriers.draw(f"{standard} {is_strict} {seed}", has_reader=seed % 2 == 1)
             results.append(couriers.compare(users, describe, **options))
-            print(f"seed {seed}: {results[-1][:2]}, merged: {results[-1][2]['states']}, {results[-1][2]['unmergedBecause']}")
+            print(f"seed {seed}: {results[-1][:2]}, merged: {results[-1][2].states}")
     assert any(outcomes > 1 for outcomes, _, _ in results), "the scenarios depend on their order"
-    assert any(report["states"] < states for _, states, report in results), "states merge"
+    assert any(merged.states < states for _, states, merged in results), "states merge"
 
 
 def test_a_few_scenarios(probes_folder):

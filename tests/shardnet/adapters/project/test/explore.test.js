@@ -10,6 +10,7 @@ const [alice, bob] = net.accounts;
 const endpoint = await net.adapter("layerzero", { strict: false });
 const mailbox = await net.adapter("hyperlane", { strict: false });
 const recorder = await net.deploy(built("Recorder"), { shard: 1 });
+const DELAYS = { search: "delays" }; // This search runs each order of the jobs on the real chains, so a test can count them.
 const mirror = await wiredOapp(net, built("Apps", "RateMirror"), false);
 
 async function failure(...args) {
@@ -55,7 +56,7 @@ async function rebasingVault(version) {
 
 test("Hyperlane 5.3.0 lets an old exchange rate overwrite a new one", async () => {
   const route = await rebasingVault("5.3.0");
-  const { exploration, lines, replay } = await failure(...route);
+  const { exploration, lines, replay } = await failure(...route, DELAYS);
   assert.equal(exploration.summary, "Ran 4 orders (all that are distinct), and 1 failed.");
   assert.deepEqual(lines, ["alice bridges 10", "keeper adds yield and rebases", "shard 1 runs the job from line 2", "shard 1 runs the job from line 1"]);
   assert.equal(replay, "alice,keeper,keeper>1.1,alice>1.1");
@@ -63,18 +64,19 @@ test("Hyperlane 5.3.0 lets an old exchange rate overwrite a new one", async () =
 });
 
 test("Hyperlane 5.8.0 passes in every order", async () => {
-  assert.equal((await net.explore(...await rebasingVault("5.8.0"))).summary, "Ran 4 orders (all that are distinct), and none failed.");
+  const { summary } = await net.explore(...await rebasingVault("5.8.0"));
+  assert.match(summary, /^Searched \d+ states \(every order\) with \d+ outcomes?, and none failed\./);
 });
 
 test("the ordered option leaves one order", async () => {
   const owner = [1n, 2n].map((rate) => publishes(rate, { isOrdered: true }));
-  assert.equal((await net.explore({ owner }, rateIs(2n))).orders, 1);
+  assert.equal((await net.explore({ owner }, rateIs(2n), DELAYS)).orders, 1);
 });
 
 test("a failed job is retried once it can succeed", async () => {
   const pauses = (name, isOn) => ({ name, run: () => mirror.on[1].write.pause([isOn]), shard: 1 });
   const users = { owner: [publishes(1n)], admin: [pauses("pauses", true), pauses("resumes", false)] };
-  assert.equal((await net.explore(users, rateIs(1n))).summary, "Ran 6 orders (all that are distinct), and none failed.");
+  assert.equal((await net.explore(users, rateIs(1n), DELAYS)).summary, "Ran 6 orders (all that are distinct), and none failed.");
   const { message } = await failure(users, rateIs(1n), { retries: false, shrink: false });
   assert.match(message, /runs the job from line \d, which fails: Paused\(\) {2}\[lzReceive\]/);
 });
@@ -114,7 +116,8 @@ test("a native drop is a move, and the network is restored", async () => {
 
 test("a job that never succeeds gets a caution", async () => {
   await recorder.write.setMode([MODES.revert, "0x"]);
-  const { summary } = await net.explore({ alice: [{ name: "sends", run: () => send(mailbox, recorder.address, ""), shard: 0 }] }, () => true);
+  const step = { name: "sends", run: () => send(mailbox, recorder.address, ""), shard: 0 };
+  const { summary } = await net.explore({ alice: [step] }, () => true, DELAYS);
   assert.equal(summary.split("\n")[1], 'In every order, the job of handle from "alice sends" fails on shard 1: Refused()');
 });
 
@@ -124,5 +127,6 @@ test("the jobs of an adapter that a step places are searched", async () => {
     for (const text of ["a", "b"]) await send(second, recorder.address, text);
   }
 
-  assert.equal((await net.explore({ alice: [{ name: "sends two", run }] }, async () => await count(recorder, "b") === 1n)).orders, 2);
+  const { orders } = await net.explore({ alice: [{ name: "sends two", run }] }, async () => await count(recorder, "b") === 1n, DELAYS);
+  assert.equal(orders, 2);
 });

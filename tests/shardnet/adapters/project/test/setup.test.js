@@ -75,6 +75,6 @@ test("creates bridges that name each other, and explore decodes the error of a c
   await assert.rejects(net.create(built("Tokens", "WrappedToken"), { shard: 1, args: [[...linksTo(0), ...linksTo(0)]] }), /LinkAlreadyRegistered/);
 
   const bridges = () => lockbox.write.crosschainTransfer([interoperable(gateway.ids[1], owner.address), 1n], { account: stranger });
-  const { summary } = await net.explore({ stranger: [{ name: "bridges", run: bridges, shard: 0 }] }, () => true);
-  assert.match(summary, /which reverts: ERC20InsufficientAllowance\(/);
+  const users = { stranger: [{ name: "bridges", run: bridges, shard: 0 }] };
+  await assert.rejects(net.explore(users, () => true), /Every step reverts.*which reverts: ERC20InsufficientAllowance\(/s);
 });
