@@ -83,7 +83,7 @@ def publishes(mirror, rate, **options):
     return Step(f"publishes {rate}", lambda: mirror.on[0].write.publish(2, rate, lz_options(**options), value=COIN // 100), shard=0)
 
 
-def test_the_ordered_option_leaves_one_order(network):
+def test_the_ordered_option_leaves_one_order_if_the_receiver_enforces_it(network):
     mirror = wired_oapp(network, "RateMirror", False)
 
     def newest_wins():
@@ -91,7 +91,11 @@ def test_the_ordered_option_leaves_one_order(network):
 
     with pytest.raises(OrderFailed, match=r"Ran 2 orders .* and 1 failed"):
         network.explore({"owner": [publishes(mirror, rate) for rate in (1, 2)]}, newest_wins, **DELAYS)
-    assert network.explore({"owner": [publishes(mirror, rate, is_ordered=True) for rate in (1, 2)]}, newest_wins, **DELAYS).orders == 1
+    with pytest.raises(UserError, match="has no nextNonce above 0, so LayerZero may reorder"):
+        network.explore({"owner": [publishes(mirror, rate, is_ordered=True) for rate in (1, 2)]}, newest_wins, **DELAYS)
+    ordered = network.deploy("OrderedRecorder", shard=1)
+    step = Step("sends", lambda: send(network.adapter("layerzero"), 0, 1, ordered.address, b"x", is_ordered=True), shard=0)
+    assert network.explore({"alice": [step] * 2}, lambda: count(ordered, b"x") == 2, **DELAYS).orders == 1
 
 
 @ON_BOTH_KINDS
@@ -170,6 +174,8 @@ def test_a_job_that_never_succeeds_gets_a_caution(network):
     step = Step("sends", lambda: send(network.adapter("hyperlane"), 0, 1, recorder.address, b""), shard=0)
     caution = 'In every order, the job of handle from "alice sends" fails on shard 1: Refused()'
     assert network.explore({"alice": [step]}, lambda: True, **DELAYS).summary.splitlines()[1:] == [caution]
+    caution = f"In every order that sends it, the job of handle to Recorder at {recorder.address} on shard 1 fails: Refused()"
+    assert network.explore({"alice": [step]}, lambda: True).summary.splitlines()[1:] == [caution]
 
 
 def test_a_native_drop_is_a_move(network):

@@ -37,8 +37,7 @@ def test_a_deadline_in_blocks_is_named(probes):
 def test_the_real_orders_may_find_what_the_model_cannot(probes):
     with pytest.raises(OrderFailed) as raised:
         probes.explore(toggling(probes, *[probes.asks("addIfFeeChanged()")] * 2), lambda: probes.there.read.count() == 0)
-    _, real = raised.value.exploration.summary.splitlines()
-    assert real.startswith("An order on the real chains failed all the same")
+    assert str(raised.value).splitlines()[1].startswith("An order on the real chains failed all the same")
 
 
 def test_a_failure_that_is_not_real_is_an_error(probes):
@@ -101,7 +100,7 @@ def test_work_that_never_succeeds_is_named_but_not_if_only_the_real_orders_fail_
     assert "\n" not in probes.explore(users(alice=rarely[:2], bob=[probes.closes, rarely[2]]), **SERIAL).summary
     never = [probes.opens, probes.there.write.addIfClosed, probes.asks("addIfClosed()"), probes.there.read.count]
     assert probes.explore(users(alice=never)).summary.splitlines()[1:] == [
-        f"In every order that sends it, the call of addIfClosed to Probe at {probes.there.address} on shard 1 fails.",
+        f"In every order that sends it, the call of addIfClosed to Probe at {probes.there.address} on shard 1 fails: open",
         "In every order, alice acts 2, which reverts: open",
         "In every order, alice acts 4, which sends no transaction: check that the step calls its function",
     ]

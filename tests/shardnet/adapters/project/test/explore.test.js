@@ -68,9 +68,12 @@ test("Hyperlane 5.8.0 passes in every order", async () => {
   assert.match(summary, /^Searched \d+ states \(every order\) with \d+ outcomes?, and none failed\./);
 });
 
-test("the ordered option leaves one order", async () => {
+test("the ordered option leaves one order if the receiver enforces it", async () => {
   const owner = [1n, 2n].map((rate) => publishes(rate, { isOrdered: true }));
-  assert.equal((await net.explore({ owner }, rateIs(2n), DELAYS)).orders, 1);
+  await assert.rejects(net.explore({ owner }, rateIs(2n)), /has no nextNonce above 0, so LayerZero may reorder/);
+  const ordered = await net.deploy(built("StrictRecorders", "OrderedRecorder"), { shard: 1 });
+  const step = { name: "sends", run: () => send(endpoint, ordered.address, "x", { isOrdered: true }), shard: 0 };
+  assert.equal((await net.explore({ alice: [step, step] }, async () => await count(ordered, "x") === 2n, DELAYS)).orders, 1);
 });
 
 test("a failed job is retried once it can succeed", async () => {
