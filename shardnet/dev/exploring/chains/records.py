@@ -9,6 +9,7 @@ from shardnet.dev.exploring.chains.forced import failure_of
 from shardnet.dev.exploring.chains.jobs import Backlog
 from shardnet.dev.exploring.searches.count import Choice
 from shardnet.dev.exploring.searches.tree import Moves
+from shardnet.dev.exploring.states.tally import Target
 
 StepId = tuple[str, int]
 """A user, and the index of one of that user's steps."""
@@ -45,6 +46,9 @@ class Delivery:
     """The function of a call, if it is known. For a result, whether its call failed. For one of several jobs, also its number."""
     caution: str | None
     """Words that name the message and its failure without line numbers. None if it succeeded."""
+    target: Target | None = None
+    reason: str | None = None
+    """Why the call of `target` has failed. Both are None if it succeeded."""
 
 
 @dataclass(frozen=True, slots=True)

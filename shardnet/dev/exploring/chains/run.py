@@ -25,6 +25,7 @@ from shardnet.dev.exploring.chains.records import Conditions, Delivery, Failure,
 from shardnet.dev.exploring.kit import RECOVERY, Kit, Performed
 from shardnet.dev.exploring.searches.count import Choice
 from shardnet.dev.exploring.searches.tree import Moves
+from shardnet.dev.exploring.states.tally import Target, target_of_job
 from shardnet.dev.exploring.states.walk import MOVES_MAX
 
 _SUCCESS_BYTE = 67
@@ -345,7 +346,8 @@ class OrderRun:
         caution = f"the job of {function} from {self._describe(move.cause, job.record.source)} fails on shard {job.shard}: {reason}"
         line = f"{line}, {_FORCED[OUT_OF_GAS]}" if is_forced else f"{line}, which fails: {reason}"
         failure = self._failed_assert(move.cause, (job.shard, job.record.app, function)) if output == FAILED_ASSERT else None
-        return _Ran(move, line, job.origin, activity, Delivery(name, label, caution), failure)
+        delivery = Delivery(name, label, caution, target_of_job(job.shard, job.record), reason)
+        return _Ran(move, line, job.origin, activity, delivery, failure)
 
     def _failed_assert(self, cause: StepId | None, place: object, error_number: int | None = None) -> Failure:
         """Return the failure of the running move, in which a Solidity `assert` has failed. `place` is its step's name or its target."""
@@ -371,7 +373,9 @@ class OrderRun:
         if reason is None:
             return Delivery(key, label, None)
         message = f"{held.kind} of {function}" if function else held.kind
-        return Delivery(key, label, f"the {message} from {self._describe(cause, held.source)} fails on shard {held.destination}: {reason}")
+        caution = f"the {message} from {self._describe(cause, held.source)} fails on shard {held.destination}: {reason}"
+        target = Target(held.kind, held.destination, bytes.fromhex(held.to[2:]), held.data[:4] if held.kind == "call" else b"")
+        return Delivery(key, label, caution, target, reason)
 
 
 def _failure_of(performed: Performed, cause: StepId | None) -> Failure | None:

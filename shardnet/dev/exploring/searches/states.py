@@ -179,9 +179,12 @@ class StateSearches:
 
     def _futile_work(self, reports: Sequence[Report]) -> Iterator[str]:
         """Yield a line for each message, job and step that has never worked in any of the searches."""
-        for line in reports[0].futile_work:
-            if all(line in report.futile_work for report in reports):
-                yield self._with_names(line)
+        # Only the real chains decode why a message fails.
+        deliveries = [each for order in self._orders if not order.forced for each in order.deliveries if each and each.target]
+        endings = {each.target: f": {each.reason}" for each in reversed(deliveries)}
+        for target, line in reports[0].futile_work.items():
+            if all(target in report.futile_work for report in reports):
+                yield self._with_names(line) + endings.get(target, ".")
         if self._options.failures_max and not any(report.could_fail for report in reports):
             yield NONE_COULD_FAIL
         succeeded = {self._step_id(*step) for report in reports for step in report.succeeded_steps}

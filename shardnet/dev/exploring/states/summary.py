@@ -32,8 +32,8 @@ class Report(NamedTuple):
     """Whether an advancing clock could change an outcome."""
     time_readers: str
     assumptions: list[str]
-    futile_work: list[str]
-    """A sentence for each message or job that has never worked."""
+    futile_work: dict[Target | None, str]
+    """A sentence without its period for each target that has never worked. That of None is about a blocked job."""
     could_fail: bool
     succeeded_steps: list[tuple[int, int]]
     """The user and index of each step that did not always revert."""
@@ -57,7 +57,7 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         depends_on_time=readers.has_time_readers,
         time_readers=readers.describe(Dependence.TIME, abis),
         assumptions=list(_assumptions(search, readers, abis)),
-        futile_work=list(_futile_work(search, codes, abis)),
+        futile_work=dict(_futile_work(search, codes, abis)),
         could_fail=tally.could_fail,
         succeeded_steps=[(step.user, step.step) for step in tally.succeeded_steps],
         busy_steps=[(step.user, step.step) for step in tally.busy_steps],
@@ -80,14 +80,14 @@ def _assumptions(search: StateSearch, readers: BlockReaders, abis: Abis) -> Iter
         yield "no step or check uses a browser. One has read the real chains, which lack the steps of the search."
 
 
-def _futile_work(search: StateSearch, codes: Mapping[Target, bytes], abis: Abis) -> Iterator[str]:
+def _futile_work(search: StateSearch, codes: Mapping[Target, bytes], abis: Abis) -> Iterator[tuple[Target | None, str]]:
     tally = search.moves.tally
     every_order = "In every order without a forced failure" if tally.could_fail else "In every order"
     for target, code in codes.items():
         site = Site(target.shard, target.address, code)
-        yield f"{every_order} that sends it, the {target.kind}{_function(target, site, abis)} to {site.describe(abis)} fails."
+        yield target, f"{every_order} that sends it, the {target.kind}{_function(target, site, abis)} to {site.describe(abis)} fails"
     if tally.has_blocked_end and not tally.has_unblocked_end:
-        yield f"{every_order}, a job never runs, because an earlier message blocks it."
+        yield None, f"{every_order}, a job never runs, because an earlier message blocks it"
 
 
 def _function(target: Target, site: Site, abis: Abis) -> str:
