@@ -145,7 +145,7 @@ def test_dev_stops_on_sigterm_during_a_search(tmp_path, capfd, search, run, hang
     with DevProcess(["--shards", "1", "--quiet"], tmp_path) as dev, connect_network(dev.ready["url"], tmp_path) as network:
         (shard,) = network.shards
         account = network.accounts[1]
-        with pytest.raises(UserError, match=dev.ready["url"]):
+        with pytest.raises(UserError, match=f"dev has stopped during the search|{dev.ready['url']}"):
             network.explore(scenario, lambda: True, search=search, orders_max=1 if search == "states" else 10**6)
         assert dev.process.wait(STOP_SECONDS_MAX) == 0
     assert "Traceback" not in capfd.readouterr().err

@@ -94,7 +94,7 @@ test("a replay string of Python's, with a retry and a left-out step, fails here 
     const { lines, replay } = await failure(users, rateIs(2n), options);
     assert.deepEqual({ lines, replay }, python);
   }
-  await assert.rejects(net.explore(users, rateIs(2n), { replay: "owner,carol>1.1" }), /unknown user "carol"/);
+  await assert.rejects(net.explore(users, rateIs(2n), { replay: "owner,carol>1.1" }), /unknown user 'carol'/);
 });
 
 test("a compose call is a move of its own", async () => {
