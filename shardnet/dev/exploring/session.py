@@ -58,7 +58,9 @@ class Session:
         self.conversation = Conversation()
         self.ended = trio.Event()
         """Set once the network is restored."""
-        self.result = Result()
+        stopped = "shardnet dev has stopped during the search: start it again, and repeat the test"
+        self.result = Result(problem=SPELLINGS[scenario.language].error(stopped))
+        """Only a shutdown of `dev` ends the session without replacing this."""
         self.search: StateSearch | None = None
         """The search over states, while it runs."""
         self._progress = ""
