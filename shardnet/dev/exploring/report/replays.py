@@ -12,6 +12,7 @@ from shardnet.dev.exploring.errors import BadOption
 from shardnet.dev.exploring.kit import Kit
 
 _DELAYED_ARRIVALS = "delay>arrivals"
+_IMMEDIATE_ARRIVALS = "immediate>arrivals"
 _EQUAL_TIMES = "equal>timestamps"
 
 
@@ -39,6 +40,8 @@ def replay_of(order: Order, kit: Kit, *further: str) -> str:
     words += [f"skip>{user}:{index + 1}" for user, index in skipped_steps(order, kit)]
     if order.backlog.has_met_arrival:
         words.append(_DELAYED_ARRIVALS)
+    elif order.backlog.adapters and not order.conditions.delays_arrivals and kit.scenario.options.get(kit.spelling.name("delay_arrivals")):
+        words.append(_IMMEDIATE_ARRIVALS)
     if order.conditions.has_equal_times:
         words.append(_EQUAL_TIMES)
     return ",".join(words)
@@ -50,10 +53,10 @@ def replay_option(order: Order, kit: Kit, *further: str) -> str:
 
 
 def parse_replay(replay: str, kit: Kit, *, delays_arrivals: bool) -> Replay:
-    """Return the parts of a replay string. `delays_arrivals` applies even if the string does not say so. Raise BadOption."""
+    """Return the parts of a replay string. `delays_arrivals` applies if the string says nothing about arrivals. Raise BadOption."""
     skips = {f"skip>{user}:{index + 1}": (user, index) for user, own in kit.users.items() for index in range(len(own))}
     words = list(filter(None, replay.split(",")))
-    moves = [word for word in words if word not in (*skips, _DELAYED_ARRIVALS, _EQUAL_TIMES)]
+    moves = [word for word in words if word not in (*skips, _DELAYED_ARRIVALS, _IMMEDIATE_ARRIVALS, _EQUAL_TIMES)]
     for word in moves:
         if failure_of(word) not in (None, SKIP, OUT_OF_GAS):
             raise BadOption(f'`replay` names an unknown failure in "{word}": use "{SKIP}" or "{OUT_OF_GAS}"')
@@ -62,7 +65,7 @@ def parse_replay(replay: str, kit: Kit, *, delays_arrivals: bool) -> Replay:
         if move not in kit.users and not re.fullmatch(r"\d+>\d+", move) and not (job and job[1] in ("", *kit.users)):
             unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {job[1] if job else move!r}"
             raise BadOption(f"`replay` names the unknown {unknown}: copy `replay` from a failed explore() with the same `users`")
-    conditions = Conditions(delays_arrivals or _DELAYED_ARRIVALS in words, _EQUAL_TIMES in words)
+    conditions = Conditions(_DELAYED_ARRIVALS in words or (delays_arrivals and _IMMEDIATE_ARRIVALS not in words), _EQUAL_TIMES in words)
     return Replay(moves, frozenset(skips[word] for word in words if word in skips), conditions)
 
 
