@@ -4,6 +4,13 @@
 class Unsupported(Exception):
     """Raised when the search could not give the results of the real chains. Its text completes "the search cannot run, because"."""
 
+    def __init__(self, reason: str, *, option: str | None = None) -> None:
+        super().__init__(reason)
+        self.option = option
+        """An option that lets the search run if it is false."""
+        self.follows_failure = False
+        """Whether an order had failed in an earlier attempt of the search."""
+
 
 class BadOption(Exception):
     """Raised when an argument of `explore` is invalid. Its text is for the user."""

@@ -17,6 +17,7 @@ the event loop. docs/decisions/explore.md has the reasons behind each search.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
@@ -30,7 +31,7 @@ from shardnet.dev.exploring.options import UNCHECKABLE, Options, check_users, pa
 from shardnet.dev.exploring.report.failure import Example, describe_failure, describe_interruption
 from shardnet.dev.exploring.report.replays import parse_replay, run_replay
 from shardnet.dev.exploring.report.shrink import Shrinker
-from shardnet.dev.exploring.report.summary import Ending, Summary, summarize_replay, summarize_sample
+from shardnet.dev.exploring.report.summary import Ending, Summary, describe_incomplete, summarize_replay, summarize_sample
 from shardnet.dev.exploring.report.trees import describe_trees
 from shardnet.dev.exploring.searches.sampling import DelaySearch, RandomSearch
 from shardnet.dev.exploring.searches.states import StateSearches
@@ -81,7 +82,7 @@ class Exploration:
         else:
             run, summary = self._replay(self._options.replay)
         summary.cautions += filter(None, [run.gas_hint])
-        if any(order.failure for order in self._orders):
+        if self._has_failure():
             summary.cautions += run.mistakes
             return self._report_failure(run, summary)
         if run.mistakes:
@@ -116,7 +117,7 @@ class Exploration:
     def _search_completely(self, run: OrderRun) -> Summary:
         options = self._options
         first = self._run_orders(run, self._delays(min(options.orders_max, FIRST_ORDERS_MAX)), Conditions())
-        has_failed = any(order.failure for order in self._orders)
+        has_failed = self._has_failure()
         if run.mistakes or (has_failed and options.fail_fast):
             return first
         try:
@@ -128,30 +129,45 @@ class Exploration:
                 raise UserError(f"{subject} had two different results in the same state: {remedy}") from None
         except Unsupported as error:
             if not has_failed:
-                return self._fall_back(run, printable(str(error)))
+                return self._fall_back(run, error)
         return first
 
-    def _fall_back(self, run: OrderRun, reason: str) -> Summary:
+    def _fall_back(self, run: OrderRun, refusal: Unsupported) -> Summary:
         """Search on the real chains, because the model cannot run the scenario."""
         options = self._options
-        delays = self._kit.spelling.option("search", "delays")
+        spelling = self._kit.spelling
+        reason = printable(str(refusal))
+        delays = spelling.option("search", "delays")
+        ways = [] if refusal.option is None else [f"pass {spelling.option(refusal.option, False)}"]
         if options.search == "states":
-            raise UserError(f"{self._kit.spelling.option('search', 'states')} cannot run, because {reason}: use {delays}")
-        self._orders.clear()
-        summary = self._run_orders(run, self._delays(options.orders_max), Conditions(delays_arrivals=options.delay_arrivals is not False))
+            raise UserError(f"{spelling.option('search', 'states')} cannot run, because {reason}: {', or '.join([*ways, f'use {delays}'])}")
+        run.trusts_shards = False
+        conditions = Conditions(delays_arrivals=options.delay_arrivals is not False)
+        summary = self._run_orders(run, self._delays(options.orders_max), conditions)
+        if summary.is_complete and not self._has_failure() and self._host.has_time_readers():
+            second = self._run_orders(run, self._delays(options.orders_max), replace(conditions, has_equal_times=True))
+            summary.counts.append(f"With equal timestamps, r{second.counts[0].removeprefix('R')}")
+            summary.orders += second.orders
+            summary.is_complete = second.is_complete
         summary.counts.insert(0, f'The search over states cannot run, because {reason}, so "delays" ran on the real chains.')
-        if not summary.is_complete:
-            ways = f"use fewer users, steps or forced failures, raise {self._kit.spelling.name('orders_max')}"
-            summary.unproven = [f'The search is incomplete, so nothing is proven: {ways}, or accept a sample with {delays} or "random".']
+        if refusal.follows_failure:
+            summary.unproven = ["An order failed in the search over states before that, so nothing is proven: avoid what it cannot run."]
+        elif not summary.is_complete:
+            ways += ["use fewer users, steps or forced failures", f"raise {spelling.name('orders_max')}"]
+            summary.unproven = [describe_incomplete(ways, spelling)]
         return summary
+
+    def _has_failure(self) -> bool:
+        return any(order.failure for order in self._orders)
 
     def _delays(self, orders_max: float) -> DelaySearch:
         step_counts = {user: len(own) for user, own in self._kit.users.items()}
         return DelaySearch(step_counts, orders_max, self._options.seed)
 
     def _run_orders(self, run: OrderRun, search: DelaySearch | RandomSearch, conditions: Conditions) -> Summary:
-        """Run the orders of a search on the real chains."""
+        """Run the orders of a search on the real chains. They replace those of an earlier search, in which none has failed."""
         orders = self._orders
+        orders.clear()
         failed = 0
         ending: Ending = "complete"
         while not search.is_done:

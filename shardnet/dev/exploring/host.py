@@ -35,5 +35,8 @@ class Host(Protocol):
     def search_states(self, plan: Plan, judge: Judge) -> Report:
         """Run a search over states. Raise Unsupported or NotRepeatable."""
 
+    def has_time_readers(self) -> bool:
+        """Return whether a contract has read the time in any order."""
+
     def unrelayed(self) -> list[str]:
         """Return a sentence for each endpoint or mailbox with a message that no order has delivered."""

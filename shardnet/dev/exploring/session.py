@@ -170,6 +170,9 @@ class Session:
         except ShardnetError as error:
             raise Unsupported(str(error)) from error
 
+    def has_time_readers(self) -> bool:
+        return self._readers.has_time_readers
+
     def unrelayed(self) -> list[str]:
         return trio.from_thread.run_sync(self._unrelayed.cautions)
 

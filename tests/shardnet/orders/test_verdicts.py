@@ -1,6 +1,8 @@
 """A pass means that every order was checked, and every failure that a search sees fails the test. kit.test.js shows the same in viem."""
 
 from contextlib import suppress
+from functools import partial
+from itertools import count
 
 import pytest
 from eth_abi import encode
@@ -11,7 +13,7 @@ from shardnet.client.explore_protocol import VERSION
 from shardnet.client.rpc import CallRefused
 from shardnet.testing import OrderFailed, Step
 from tests.shardnet.adapters.support import padded, send
-from tests.shardnet.orders.shop import ASSERTING, SINK, TICKETS
+from tests.shardnet.orders.shop import ASSERTING, REJECTING_SINK, SINK, TICKETS
 from tests.shardnet.orders.viem import run_in_kit
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -91,7 +93,59 @@ def test_an_assert_fails_the_test_although_the_step_raises_nothing(shop, gas) ->
     assert "\nThen: a Solidity assert fails in line 2\n" in str(found)
 
 
+def test_a_failure_in_the_model_survives_a_later_refusal(shop) -> None:
+    shard = shop.network.shards[0]
+    stamps = shop.step("stamps", 0)
+    nonce = partial(shard.rpc, "eth_getTransactionCount", shop.network.accounts[0], "latest")
+    first = nonce()
+    peeks = Step("peeks early", lambda: nonce() == first and shard.rpc("eth_feeHistory", "0x1", "latest", []))
+    users = {"alice": [stamps, stamps], "bob": [shop.step("pays", 1), peeks]}
+    assert failure(shop.network.explore, users, lambda: shop.gap() > 0, search="states").replay.endswith("equal>timestamps")
+
+
+def test_the_fallback_tries_equal_timestamps(shop) -> None:
+    case = {"users": {"alice": ["lowers the gas limit", "stamps", "stamps"]}, "invariant": "time has passed"}
+    found = failure(shop.explore, case)
+    assert "\nWith equal timestamps, ran 1 order (all that are distinct), and 1 failed.\n" in str(found)
+    assert found.replay.endswith("equal>timestamps")
+
+
+def test_the_fallback_does_not_trust_the_shard_of_a_step(shop) -> None:
+    home, far = shop.network.shards
+
+    def stamps_if_paid() -> None:
+        home.rpc("eth_feeHistory", "0x1", "latest", [])
+        if far.rpc("eth_getTransactionCount", shop.network.accounts[1], "latest") != "0x0":
+            shop.step("stamps", 0).run()
+
+    users = {"alice": [Step("peeks", stamps_if_paid, shard=0)], "bob": [Step("pays", shop.step("pays on the wrong shard", 1).run, shard=1)]}
+    assert failure(shop.network.explore, users, lambda: shop.gap() == 0).lines == ("bob pays", "alice peeks")
+
+
+@pytest.mark.parametrize("is_unsupported", [False, True])
+def test_an_error_that_strikes_once_in_the_model_ends_the_test(shop, is_unsupported) -> None:
+    runs = count(1)
+
+    def times_out() -> None:
+        shop.step("pays", 0).run()
+        if next(runs) == 3:  # The first run is real, and the third repeats the second.
+            with suppress(CallRefused):
+                is_unsupported and shop.network.shards[0].rpc("eth_feeHistory", "0x1", "latest", [])
+            pytest.fail("timeout")
+
+    with pytest.raises(pytest.fail.Exception, match="timeout"):
+        shop.network.explore({"alice": [Step("times out", times_out)]}, lambda: True)
+
+
+def test_an_empty_replay_does_not_turn_the_search_off(shop) -> None:
+    with pytest.raises(ValueError, match="`replay` names no step or delivery"):
+        shop.network.explore({"alice": [shop.step("pays", 0)]}, None, always=lambda: True, replay="")
+
+
 def test_a_scenario_whose_steps_change_nothing_fails(shop) -> None:
+    rejected = {"from": shop.network.accounts[0], "to": REJECTING_SINK, "gas": "0x20000"}
+    with pytest.raises(UserError, match="No step changes the chains"):
+        shop.network.explore({"alice": [Step("sends", partial(shop.network.shards[1].rpc, "eth_sendTransaction", rejected))]}, lambda: True)
     with pytest.raises(UserError, match="No step changes the chains"):
         shop.network.explore({"alice": [Step("reads", shop.gap)]}, lambda: True)
     edits = Step("edits", lambda: shop.network.shards[0].rpc("anvil_setBalance", SINK, "0x1"))

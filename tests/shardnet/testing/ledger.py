@@ -37,6 +37,9 @@ class DirectHost:
     def search_states(self, plan, judge):
         raise Unsupported("this host has no model")
 
+    def has_time_readers(self) -> bool:
+        return False
+
     def unrelayed(self) -> list[str]:
         return []
 

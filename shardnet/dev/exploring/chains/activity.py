@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from shardnet.client.calls import CALL_TRACER
 from shardnet.client.rpc import ShardClient
@@ -24,6 +25,14 @@ class Activity:
     """For a message or job from before the order, its id. All others are in the tree of a step."""
     is_idle: bool = False
     """Whether this is a step that did not revert, mined no block and did not move the clock."""
+
+
+class MinedReverts(NamedTuple):
+    """The transactions that a step has mined although they reverted. The step need not have noticed."""
+
+    are_all: bool
+    """Whether the step has mined transactions, and none of them succeeded."""
+    shows_assert: bool
 
 
 class StepWatch:
@@ -63,12 +72,12 @@ def hashes_of(shards: Sequence[ShardClient], activity: Activity) -> Iterator[str
         yield receipt["transactionHash"]
 
 
-def has_mined_failed_assert(shards: Sequence[ShardClient], activity: Activity) -> bool:
-    """Return whether a step has mined a transaction in which a Solidity `assert` failed."""
-    for shard, receipt in _receipts(shards, activity):
-        if receipt["status"] != "0x1" and trace_shows_assert(shard.call("debug_traceTransaction", receipt["transactionHash"], CALL_TRACER)):
-            return True
-    return False
+def read_reverts(shards: Sequence[ShardClient], activity: Activity) -> MinedReverts:
+    """Return what has reverted among the transactions that a step has mined."""
+    receipts = list(_receipts(shards, activity))
+    reverted = [(shard, receipt["transactionHash"]) for shard, receipt in receipts if receipt["status"] != "0x1"]
+    frames = (shard.call("debug_traceTransaction", hash, CALL_TRACER) for shard, hash in reverted)
+    return MinedReverts(are_all=bool(receipts) and len(reverted) == len(receipts), shows_assert=any(map(trace_shows_assert, frames)))
 
 
 def _receipts(shards: Sequence[ShardClient], activity: Activity) -> Iterator[tuple[ShardClient, dict[str, str]]]:

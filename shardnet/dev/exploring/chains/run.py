@@ -16,7 +16,7 @@ from shardnet.client.explore_protocol import ClosureTask, Mistake, NameTask
 from shardnet.client.held import HeldMessage
 from shardnet.client.rpc import ShardClient
 from shardnet.dev.exploring.asserts import FAILED_ASSERT
-from shardnet.dev.exploring.chains.activity import Activity, StepWatch, has_mined_failed_assert
+from shardnet.dev.exploring.chains.activity import Activity, StepWatch, read_reverts
 from shardnet.dev.exploring.chains.forced import OUT_OF_GAS, SKIP, failure_of, plain, weighted
 from shardnet.dev.exploring.chains.forcing import lacking_gas, possible_failures
 from shardnet.dev.exploring.chains.jobs import Backlog, Origin, Scheduler
@@ -68,8 +68,10 @@ class OrderRun:
         self.failures_max = failures_max
         self.could_fail = False
         """Whether any message or job could have been forced to fail."""
+        self.trusts_shards = True
+        """Whether a step's `shard` spares equivalent orders. Not every broken promise is noticed."""
         self.has_changed_chains = False
-        """Whether any step has mined a block, moved the clock or edited an account."""
+        """Whether any step has sent a successful transaction, mined an empty block, moved the clock or edited an account."""
         self.mistakes: dict[str, None] = {}
         """A sentence for each way in which the test checks less than it seems to, in the order of discovery."""
         self.gas_hint: str | None = None
@@ -260,7 +262,7 @@ class OrderRun:
 
     def _shard_of(self, user: str, index: int) -> int | None:
         shard = self.steps[user][index].shard
-        return int(shard) if isinstance(shard, int | float) else None
+        return int(shard) if isinstance(shard, int | float) and self.trusts_shards else None
 
     def _step(self, user: str, line: str) -> _Ran:
         step = (user, self._next_index(user))
@@ -279,7 +281,8 @@ class OrderRun:
         if failure is not None:
             idle[step] = None
             return _Ran(move, line, origin, activity, failure=failure)
-        if any(request.shows_assert for request in performed.requests) or has_mined_failed_assert(self._shards, activity):
+        mined = read_reverts(self._shards, activity)
+        if mined.shows_assert or any(request.shows_assert for request in performed.requests):
             failure = self._failed_assert(step, self.steps[user][step[1]].name, None if move.success else performed.number)
         if move.success:
             reverts[step] = None
@@ -294,7 +297,8 @@ class OrderRun:
         # A step that did not wait for its transaction may still see it mined, or the one that it sent in an earlier order.
         if not answer.has_waited and (answer.mistake == "not_awaited" or idle.get(step)):
             activity = replace(activity, is_idle=True)
-        self.has_changed_chains |= (move.success and not activity.is_idle) or any("_set" in each.method for each in performed.requests)
+        has_edited = any("_set" in request.method for request in performed.requests)
+        self.has_changed_chains |= has_edited or (move.success and not activity.is_idle and not mined.are_all)
         if activity.is_idle:
             idle.setdefault(step, f"{line}, which sends no transaction: {self.kit.spelling.sending}")
             return _Ran(move, line, origin, activity, failure=failure)

@@ -57,6 +57,8 @@ def parse_replay(replay: str, kit: Kit, *, delays_arrivals: bool) -> Replay:
     skips = {f"skip>{user}:{index + 1}": (user, index) for user, own in kit.users.items() for index in range(len(own))}
     words = list(filter(None, replay.split(",")))
     moves = [word for word in words if word not in (*skips, _DELAYED_ARRIVALS, _IMMEDIATE_ARRIVALS, _EQUAL_TIMES)]
+    if not moves:
+        raise BadOption("`replay` names no step or delivery: copy it from a failed explore(), or omit it to search")
     for word in moves:
         if failure_of(word) not in (None, SKIP, OUT_OF_GAS):
             raise BadOption(f'`replay` names an unknown failure in "{word}": use "{SKIP}" or "{OUT_OF_GAS}"')

@@ -12,6 +12,7 @@ from shardnet.dev.exploring.chains.run import OrderRun
 from shardnet.dev.exploring.report.cautions import every_order, failing_messages
 from shardnet.dev.exploring.searches.count import describe_estimate, estimate_orders
 from shardnet.dev.exploring.searches.sampling import DelaySearch, RandomSearch
+from shardnet.dev.exploring.spelling import Spelling
 
 Ending = Literal["complete", "sample", "failure"]
 NONE_COULD_FAIL = "No message could fail, so no failure was tested: only calls, callbacks and jobs can."
@@ -51,6 +52,12 @@ class Summary:
 def counted(count: int, noun: str) -> str:
     """Return a number with its noun, such as "1,200 states"."""
     return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def describe_incomplete(ways: Sequence[str], spelling: Spelling) -> str:
+    """Return the error of a search that has reached a limit, given the `ways` to complete it."""
+    sample = f'accept a sample with {spelling.option("search", "delays")} or "random"'
+    return f"The search is incomplete, so nothing is proven: {', '.join(ways)}, or {sample}."
 
 
 def summarize_replay(run: OrderRun, order: Order, cautions: Sequence[str]) -> Summary:

@@ -12,11 +12,12 @@ from primitives.support.texts import printable
 from shardnet.client.explore_protocol import Answer, ClosureTask, NameTask
 from shardnet.dev.exploring.chains.records import Conditions, Order, StepId
 from shardnet.dev.exploring.chains.run import OrderRun
-from shardnet.dev.exploring.errors import Stopped
+from shardnet.dev.exploring.errors import Stopped, Unsupported
 from shardnet.dev.exploring.host import Host
 from shardnet.dev.exploring.options import Options
 from shardnet.dev.exploring.report.failure import numbered
-from shardnet.dev.exploring.report.summary import NONE_COULD_FAIL, Summary, counted
+from shardnet.dev.exploring.report.summary import NONE_COULD_FAIL, Summary, counted, describe_incomplete
+from shardnet.dev.exploring.states.closures import NotRepeatable
 from shardnet.dev.exploring.states.records import STOP, DeliveryMove, Move, Plan, StepMove, Verdict
 from shardnet.dev.exploring.states.summary import Report
 
@@ -76,8 +77,13 @@ class StateSearches:
 
     def _search(self, *, advances_clock: bool) -> Report:
         """Run one search, replay its failures, and add it to the summary."""
-        with self._run.trial(Conditions(delays_arrivals=True)):  # A step that outlasts the time limit reaches the real chains.
-            report = self._host.search_states(self._plan(advances_clock=advances_clock), self._judge)
+        try:
+            with self._run.trial(Conditions(delays_arrivals=True)):  # A step that outlasts the time limit reaches the real chains.
+                report = self._host.search_states(self._plan(advances_clock=advances_clock), self._judge)
+        except (Unsupported, NotRepeatable):
+            if self._stop is not None:
+                raise self._stop from None
+            raise
         self._host.show("explore: replaying on the real chains")
         replays = [self._confirm(moves, report, advances_clock=advances_clock) for moves in report.failures]
         if self._stop is not None:
@@ -121,6 +127,8 @@ class StateSearches:
         if answer.raised is not None and answer.raised.stops:
             self._stop = Stopped(number)
             return Verdict(failure=STOP)
+        if self._stop is not None:  # A timeout strikes only once, and the search may have started again since.
+            raise self._stop
         if answer.raised is not None:
             return Verdict(failure=answer.raised.assertion)
         if answer.revert is None:
@@ -169,12 +177,14 @@ class StateSearches:
         ways = ["use fewer users, steps or forced failures", f"raise {spelling.name(_LIMITS[report.ending])}"]
         if advances_clock:
             ways.append(f"search only with equal timestamps by passing {spelling.option('advance_clock', False)}")
-        ways.append(f'or accept a sample with {spelling.option("search", "delays")} or "random"')
-        lines = [f"The search is incomplete, so nothing is proven: {', '.join(ways)}."]
+        lines = [describe_incomplete(ways, spelling)]
         if report.unmerged_because:
             lines.append(f"States with adapters could not merge fully, because {printable(report.unmerged_because)}.")
         elif report.delayed_because:
-            lines.append(f"The arrivals of adapters' messages multiply the states, because {printable(report.delayed_because)}.")
+            reason = printable(report.delayed_because)
+            lines.append(
+                f"Arrivals multiply the states, because {reason}. {spelling.option('delay_arrivals', False)} leaves them untested."
+            )
         return lines
 
     def _futile_work(self, reports: Sequence[Report]) -> Iterator[str]:

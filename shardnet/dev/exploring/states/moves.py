@@ -1,4 +1,4 @@
-"""Finds the moves that can run in a state, as `OrderRun.ready` of the kits does, and the states that they lead to."""
+"""Finds the moves that can run in a state, as `OrderRun.ready` does on the real chains, and the states that they lead to."""
 
 from __future__ import annotations
 

@@ -11,9 +11,11 @@ from collections.abc import Mapping, Sequence
 import trio
 
 from node.rpc.context import Context, Method
+from primitives.errors import ShardnetError
 from primitives.receipts import CrossShardReceipt
 from shardnet.dev.exploring.blind_spots import BlindSpots
 from shardnet.dev.exploring.clock.proof import depends_on_time
+from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.keys import Observed
@@ -67,12 +69,20 @@ class StateSearch:
         """Search, with the messages that were `held` before. Raise Unsupported or NotRepeatable."""
         for receipt in held:
             require_supported(receipt, len(self._origins))
+        has_failed = False
         deadline = trio.current_time() + self.plan.seconds_max
         with trio.move_on_at(deadline + OVERTIME_SECONDS_MAX):
             while True:
                 try:
                     ending = await self.walk.run(*await self._start(held), deadline)
+                except (Unsupported, ShardnetError) as error:
+                    if self.walk.failures:
+                        return "failure"
+                    refusal = error if isinstance(error, Unsupported) else Unsupported(str(error))
+                    refusal.follows_failure = has_failed
+                    raise refusal from None
                 except KeyGrew:
+                    has_failed |= bool(self.walk.failures)
                     if self._stage.arrivals is not None and self._stage.arrivals.reason is not None:
                         self._stop_watching(self._stage.arrivals.reason)
                 else:

@@ -20,11 +20,7 @@ from shardnet.dev.exploring.merging.requests import note_request
 from shardnet.dev.exploring.model.methods import NETWORK_FIELDS, READS, WRITES
 from shardnet.dev.exploring.model.network import ModelNetwork
 
-_HINTS = {
-    "setNextBlockTimestamp": ", instead of evm_increaseTime",
-    "setTime": ", instead of evm_increaseTime",
-    "getCrossShardTransaction": ", as jobs() does while an arrival is delayed",
-}
+_HINTS = {"setNextBlockTimestamp": ", instead of evm_increaseTime", "setTime": ", instead of evm_increaseTime"}
 """Completes the refusal of a method, by its name without the prefix."""
 
 
@@ -105,6 +101,10 @@ class ModelServer:
     async def _result(self, request: Request, arguments: list[object]) -> object:
         if request.shard == len(self._contexts):
             raise Unsupported(f"a step or check calls {request.method} on the beacon chain")
+        if request.method == "shard_getCrossShardTransaction":
+            raise Unsupported(
+                f"a step or check calls {request.method}, as jobs() does while a message is in flight", option="delay_arrivals"
+            )
         if request.method not in READS and request.method not in WRITES:
             hint = _HINTS.get(request.method.partition("_")[2], "")
             raise Unsupported(f"a step or check calls {request.method}{hint}")
