@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from shardnet.client.adapters.pending import Job
-    from shardnet.client.held import HeldMessage
+    from shardnet.client.api.held import HeldMessage
     from shardnet.client.scripts.forge import ScriptFailed
     from shardnet.testing.adapters import Adapter
     from shardnet.testing.builds import StaleBuildWarning, read_artifact

@@ -62,7 +62,7 @@ def settled_job(shard: Shard, job: JobRecord) -> JobRecord | None:
     if now.state in ("done", "failed"):
         return now
     if holds_jobs(rpc):
-        raise NotCompleted(f"job {job.id} is held: call run_job or release_jobs before you wait for it")
+        raise NotCompleted(f"job {job.id} is held: call run_job or release_jobs first, or in a step of explore, do not wait")
     # A waiting job may be the one that blocks it.
     is_due = any(each.state == "waiting" for each in pending) and is_idle(rpc.call)
     return None if is_due else now

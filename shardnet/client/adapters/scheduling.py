@@ -16,7 +16,7 @@ _OVERHEAD_GAS = 5_000_000
 
 
 class Waiting(Protocol):
-    """A message that waits for its delivery. The fields are those of `shardnet.client.held.HeldMessage`."""
+    """A message that waits for its delivery. The fields are those of `shardnet.client.api.held.HeldMessage`."""
 
     @property
     def id(self) -> str: ...

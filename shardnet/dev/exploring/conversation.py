@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import trio
 
-from shardnet.client.explore_protocol import Answer, Reply, Result, Task
+from shardnet.client.api.explore import Answer, Reply, Result, Task
 
 REPLY_SECONDS_MAX = 0.5
 """Longest time for which a kit's request waits for a task. The kit then shows the progress, and asks again."""

@@ -21,7 +21,7 @@ from dataclasses import replace
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.client.explore_protocol import ClosureTask, Result, Scenario
+from shardnet.client.api.explore import ClosureTask, Result, Scenario
 from shardnet.dev.exploring.chains.records import Conditions, Order
 from shardnet.dev.exploring.chains.run import OrderRun
 from shardnet.dev.exploring.errors import BadOption, Stopped, Unsupported
@@ -97,7 +97,8 @@ class Exploration:
         self._run = OrderRun(
             host.shards, self._kit, host.equal_times, retries=retries, failures_max=failures_max, allows_skips=allows_skips
         )
-        self._run.mistakes |= dict.fromkeys(_missing_parts(self._run))
+        if missing := list(_missing_parts(self._run)):
+            raise UserError("\n".join([UNCHECKABLE, *missing]))
         return self._run
 
     def _replay(self, text: str) -> tuple[OrderRun, Summary]:

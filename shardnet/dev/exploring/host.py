@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import Protocol
 
-from shardnet.client.explore_protocol import Answer, ClosureTask, Task
+from shardnet.client.api.explore import Answer, ClosureTask, Task
 from shardnet.client.rpc import ShardClient
 from shardnet.dev.exploring.kit import Performed
 from shardnet.dev.exploring.states.records import Plan, Verdict

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.client.explore_protocol import Answer, ClosureTask, ListedStep, NameTask, Scenario, Task, TraceTask
+from shardnet.client.api.explore import Answer, ClosureTask, ListedStep, NameTask, Scenario, Task, TraceTask
 from shardnet.dev.exploring.errors import Stopped
 from shardnet.dev.exploring.spelling import SPELLINGS
 

@@ -1,6 +1,6 @@
 """The JSON-RPC methods through which the kits' `explore` uses `dev` (docs/reference/json-rpc.md#methods-for-explore).
 
-`shardnet.client.explore_protocol` declares their arguments and results.
+`shardnet.client.api.explore` declares their arguments and results.
 
 While the kit runs a closure for the search over states, all requests go to the model. Only a browser's still go to the real chains.
 """
@@ -20,7 +20,7 @@ from node.rpc.context import USER_AGENT, Context, Handler, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.methods.dev.control_helpers import parse_number
 from shardnet.client.abis import Abis
-from shardnet.client.explore_protocol import VERSION, Answer, Reply, Result, Scenario
+from shardnet.client.api.explore import VERSION, Answer, Reply, Result, Scenario
 from shardnet.dev.network import DevNetwork
 from shardnet.dev.rpc.connection import wait_for_disconnect
 

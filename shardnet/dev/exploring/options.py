@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from primitives.errors import UserError
-from shardnet.client.explore_protocol import Scenario
+from shardnet.client.api.explore import Scenario
 from shardnet.dev.exploring.errors import BadOption
 from shardnet.dev.exploring.spelling import Spelling
 

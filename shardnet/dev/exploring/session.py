@@ -20,7 +20,7 @@ from primitives.headers import ShardHeader
 from primitives.support.log_events import LogEvent
 from shard.engine.encoding import bloom_bits
 from shardnet.client.abis import Abis
-from shardnet.client.explore_protocol import ClosureTask, Result, Scenario, Task
+from shardnet.client.api.explore import ClosureTask, Result, Scenario, Task
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.dev.controls import DevControls
 from shardnet.dev.exploring.asserts import error_shows_assert

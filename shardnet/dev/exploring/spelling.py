@@ -6,7 +6,7 @@ import json
 import re
 from dataclasses import dataclass
 
-from shardnet.client.explore_protocol import Mistake
+from shardnet.client.api.explore import Mistake
 
 _MISTAKES: dict[Mistake, str] = {
     "generator": "returns a generator, whose code never runs: use a plain function with a loop",

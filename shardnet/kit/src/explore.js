@@ -1,5 +1,5 @@
 // Sends a scenario to `shardnet dev`, runs the tasks of its search, and returns or throws its result.
-// The search is in shardnet.dev.exploring, and shardnet.client.explore_protocol declares the records.
+// The search is in shardnet.dev.exploring, and shardnet.client.api.explore declares the records.
 import { createClient, http } from "viem";
 import { progressLine } from "./explore-progress.js";
 import { asError, Tasks } from "./explore-tasks.js";

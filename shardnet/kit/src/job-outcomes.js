@@ -57,7 +57,9 @@ export async function settledJob(client, job) {
   const pending = await pendingJobs(client, job.adapter);
   const now = pending.find(({ id }) => id === job.id) ?? await readJob(client, job.adapter, job.id) ?? job;
   if (hasRun(now)) return now;
-  if (await holdsJobs(client)) throw new Error(`The job ${job.id} is held: call runJob or releaseJobs before you wait for it.`);
+  if (await holdsJobs(client)) {
+    throw new Error(`The job ${job.id} is held: call runJob or releaseJobs first, or in a step of explore, do not wait.`);
+  }
   // A waiting job may be the one that blocks it.
   const isDue = pending.some(({ state }) => state === "waiting") && (await rpc(client, "shard_getNetwork")).minesOnDemand;
   return isDue ? null : now;

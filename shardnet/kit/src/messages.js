@@ -41,7 +41,9 @@ export const kindOf = (kind, sender) => (kind === 0 && isAddressEqual(sender, OU
 
 async function rejectHeld(client, id) {
   const status = await client.request({ method: "shard_getCrossShardTransaction", params: [id] });
-  if (status?.receipts[0]?.held) throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages before you wait for it.`);
+  if (status?.receipts[0]?.held) {
+    throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages first, or in a step of explore, do not wait.`);
+  }
 }
 
 /** Return whether a delivery succeeded, why it failed, and whether it called an address without code. */

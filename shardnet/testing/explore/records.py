@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from shardnet.client.explore_protocol import FailedOrder
+from shardnet.client.api.explore import FailedOrder
 
 Check = Callable[[], object]
 """A function that raises an exception or returns False if the state is wrong."""

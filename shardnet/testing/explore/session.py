@@ -13,7 +13,7 @@ from numbers import Integral
 import msgspec
 
 from primitives.errors import UserError
-from shardnet.client.explore_protocol import VERSION, ListedStep, Reply, Result, Scenario, User
+from shardnet.client.api.explore import VERSION, ListedStep, Reply, Result, Scenario, User
 from shardnet.client.rpc import Client
 from shardnet.testing.explore.cautions import unreported
 from shardnet.testing.explore.progress import progress_line

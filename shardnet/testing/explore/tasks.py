@@ -8,8 +8,9 @@ from collections.abc import Callable, Mapping, Sequence
 from numbers import Number
 from pathlib import Path
 from traceback import walk_tb
+from typing import assert_never
 
-from shardnet.client.explore_protocol import Answer, ClosureTask, Mistake, NameTask, Raised, Task, TraceTask
+from shardnet.client.api.explore import Answer, ClosureTask, Mistake, NameTask, Raised, Task, TraceTask
 from shardnet.testing.explore.records import Check, Step
 from shardnet.testing.shards import Reverted, Shard, declared_name
 
@@ -33,13 +34,20 @@ class Tasks:
 
     def answer(self, number: int, task: Task) -> Answer:
         """Run a task. Only KeyboardInterrupt and SystemExit pass through a step or check."""
-        if isinstance(task, NameTask):
-            return Answer(text=self._name(task))
-        if isinstance(task, TraceTask):
-            try:
-                return Answer(text=self._trace(task.hash))
-            except Exception as error:  # This must not hide the failure that the search has found.
-                return Answer(raised=Raised(str(error)))
+        match task:
+            case ClosureTask():
+                return self._run(number, task)
+            case NameTask():
+                return Answer(text=self._name(task))
+            case TraceTask():
+                try:
+                    return Answer(text=self._trace(task.hash))
+                except Exception as error:  # This must not hide the failure that the search has found.
+                    return Answer(raised=Raised(str(error)))
+            case _:
+                assert_never(task)
+
+    def _run(self, number: int, task: ClosureTask) -> Answer:
         closure = self._steps[task.user][task.step].run if task.kind == "step" else self._checks[task.kind]
         try:
             result = closure()
@@ -60,7 +68,7 @@ class Tasks:
             self.errors[number] = error
         if task.kind == "step" and isinstance(error, Reverted):
             return Answer(revert=error.reason)
-        # The first frame is that of `answer`, and the second is the step or check.
+        # The first frame is that of `_run`, and the second is the step or check.
         frames = tuple((frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__))[1:]
         own = [f"{Path(file).name}:{line}" for file, line in frames if file == frames[0][0]]
         assertion = self._assertions.setdefault((task.kind, type(error), frames), len(self._assertions))

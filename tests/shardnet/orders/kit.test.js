@@ -166,7 +166,7 @@ test("fails for a Solidity assert in a step, a message or a job, in every search
   for (const search of SEARCHES) {
     for (const [place, run] of actions) {
       const { message, lines } = await failure(explore([step("acts", run)], passes, { search }));
-      assert.ok(message.includes(`\nThen: a Solidity assert fails in line ${lines.length}\n`), message);
+      assert.ok(message.includes(`\nThen: a Solidity assert fails in line ${lines.length} of the order\n`), message);
       assert.ok(lines.at(-1).startsWith(place), message);
     }
   }

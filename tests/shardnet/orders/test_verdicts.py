@@ -9,7 +9,7 @@ from eth_abi import encode
 
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
-from shardnet.client.explore_protocol import VERSION
+from shardnet.client.api.explore import VERSION
 from shardnet.client.rpc import CallRefused
 from shardnet.testing import OrderFailed, Step
 from tests.shardnet.adapters.support import padded, send
@@ -65,7 +65,7 @@ def test_a_failed_solidity_assert_fails_the_test(shop, search, users, line) -> N
     found = failure(shop.explore, {"users": users}, search=search)
     assert found.lines[-1].startswith(line)
     assert found.lines[-1].endswith(": assert(false)")
-    assert f"\nThen: a Solidity assert fails in line {len(found.lines)}\n" in str(found)
+    assert f"\nThen: a Solidity assert fails in line {len(found.lines)} of the order\n" in str(found)
     assert failure(shop.explore, {"users": users}, replay=found.replay).lines == found.lines
 
 
@@ -90,7 +90,7 @@ def test_an_assert_fails_the_test_although_the_step_raises_nothing(shop, gas) ->
     users = {"alice": [Step("sends late", sends)], "bob": [shop.step("stamps", 1)]}
     found = failure(shop.network.explore, users, lambda: True, orders_max=1)
     assert found.lines == ("bob stamps", "alice sends late")
-    assert "\nThen: a Solidity assert fails in line 2\n" in str(found)
+    assert "\nThen: a Solidity assert fails in line 2 of the order\n" in str(found)
 
 
 def test_a_failure_in_the_model_survives_a_later_refusal(shop) -> None:

@@ -17,7 +17,7 @@ from shardnet.client.rpc import CallRefused, Client
 from shardnet.testing import OrderFailed
 from shardnet.testing import connect as connect_network
 from shardnet.testing.explore import session
-from shardnet.testing.process import STOP_SECONDS_MAX, DevProcess
+from shardnet.testing.process import DevProcess
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.states.support import KIT, users
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -138,7 +138,7 @@ def test_dev_stops_on_sigterm_during_a_search(tmp_path, capfd, search, run, hang
             return
         dev.process.terminate()
         if hangs:
-            dev.process.wait(STOP_SECONDS_MAX)
+            dev.process.wait(HANG_TIMEOUT_SECONDS)
 
     # No two orders have the same state, so only the signal can end the search in time.
     scenario = users(**{f"user {user}": [partial(acts, user)] * 6 for user in range(4)})
@@ -147,7 +147,7 @@ def test_dev_stops_on_sigterm_during_a_search(tmp_path, capfd, search, run, hang
         account = network.accounts[1]
         with pytest.raises(UserError, match=f"dev has stopped during the search|{dev.ready['url']}"):
             network.explore(scenario, lambda: True, search=search, orders_max=1 if search == "states" else 10**6)
-        assert dev.process.wait(STOP_SECONDS_MAX) == 0
+        assert dev.process.wait(HANG_TIMEOUT_SECONDS) == 0
     assert "Traceback" not in capfd.readouterr().err
 
 

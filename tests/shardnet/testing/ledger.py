@@ -6,7 +6,7 @@ from contextlib import nullcontext
 from itertools import count
 from typing import Any
 
-from shardnet.client.explore_protocol import VERSION, Scenario, Task, User
+from shardnet.client.api.explore import VERSION, Scenario, Task, User
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.explore import Exploration
 from shardnet.dev.exploring.kit import Performed

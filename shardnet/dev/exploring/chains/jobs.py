@@ -19,10 +19,10 @@ from shardnet.client.adapters.directory import NotAnAdapter, find_adapters, regi
 from shardnet.client.adapters.jobs import RUNNER, RUNNER_WEI, JobRecord, default_gas, execute_data, failure_in, pending_jobs
 from shardnet.client.adapters.pending import list_jobs, run_gas
 from shardnet.client.adapters.scheduling import immediate_messages, sufficient_gas
+from shardnet.client.api.held import HeldMessage, held_messages
 from shardnet.client.calls import call_object
 from shardnet.client.deliveries import read_delivered
 from shardnet.client.gas import latest_rules
-from shardnet.client.held import HeldMessage, held_messages
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.dev.exploring.chains.ordered import lacks_next_nonce, ordered_jobs
 

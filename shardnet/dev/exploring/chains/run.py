@@ -10,10 +10,10 @@ from typing import Any, Literal, NamedTuple
 from primitives.errors import UserError
 from shardnet.client.adapters.pending import NO_REASON, function_of
 from shardnet.client.adapters.relayer_gas import needs_hint, relayer_gas_hint
+from shardnet.client.api.explore import ClosureTask, Mistake, NameTask
+from shardnet.client.api.held import HeldMessage
 from shardnet.client.calls import explain_delivery
 from shardnet.client.deliveries import read_delivered
-from shardnet.client.explore_protocol import ClosureTask, Mistake, NameTask
-from shardnet.client.held import HeldMessage
 from shardnet.client.rpc import ShardClient
 from shardnet.dev.exploring.asserts import FAILED_ASSERT
 from shardnet.dev.exploring.chains.activity import Activity, StepWatch, read_reverts
@@ -356,7 +356,8 @@ class OrderRun:
     def _failed_assert(self, cause: StepId | None, place: object, error_number: int | None = None) -> Failure:
         """Return the failure of the running move, in which a Solidity `assert` has failed. `place` is its step's name or its target."""
         assertion = ("assert", place)
-        return Failure(f"a Solidity assert fails in line {len(self.order.lines) + 1}", error_number, (cause, assertion), assertion)
+        message = f"a Solidity assert fails in line {len(self.order.lines) + 1} of the order"
+        return Failure(message, error_number, (cause, assertion), assertion)
 
     def _reason(self, shard: int, address: str, output: bytes) -> str | None:
         return self.kit.name(NameTask("error", shard, address, "0x" + output.hex())) if output else None

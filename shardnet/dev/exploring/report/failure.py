@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from shardnet.client.explore_protocol import FailedOrder
+from shardnet.client.api.explore import FailedOrder
 from shardnet.dev.exploring.chains.records import Failure, Order
 from shardnet.dev.exploring.chains.run import OrderRun
 from shardnet.dev.exploring.kit import Kit

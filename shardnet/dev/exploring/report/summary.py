@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
-from shardnet.client.explore_protocol import Coverage
+from shardnet.client.api.explore import Coverage
 from shardnet.dev.exploring.chains.records import Order
 from shardnet.dev.exploring.chains.run import OrderRun
 from shardnet.dev.exploring.report.cautions import every_order, failing_messages
@@ -34,7 +34,7 @@ class Summary:
     counts: list[str]
     """A line for each search."""
     limits: list[str] = field(default_factory=list)
-    """What a pass does not prove. A failure proves its bug all the same, so its report leaves these lines out."""
+    """The limits of what a pass proves. A failure proves its bug all the same, so its report omits them."""
     cautions: list[str] = field(default_factory=list)
     """The steps and messages that never worked, and similar hints."""
     unproven: list[str] = field(default_factory=list)

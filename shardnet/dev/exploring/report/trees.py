@@ -42,5 +42,5 @@ def describe_trees(shards: Sequence[ShardClient], order: Order, kit: Kit) -> lis
         # This must not hide the failure that the search found.
         report.append(f"A call tree is missing: {error}")
     if report and order.forced:
-        report.insert(0, "The call trees blame a low fee or gas limit for a forced failure. Raising those does not prevent it.")
+        report.insert(0, "In the call trees, a forced failure looks like a lack of gas or fees. More of those would not prevent it.")
     return report

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from typing import assert_never
 
 from primitives.support.texts import printable
-from shardnet.client.explore_protocol import Answer, ClosureTask, NameTask
+from shardnet.client.api.explore import Answer, ClosureTask, NameTask
 from shardnet.dev.exploring.chains.records import Conditions, Order, StepId
 from shardnet.dev.exploring.chains.run import OrderRun
 from shardnet.dev.exploring.errors import Stopped, Unsupported
@@ -18,7 +19,7 @@ from shardnet.dev.exploring.options import Options
 from shardnet.dev.exploring.report.failure import numbered
 from shardnet.dev.exploring.report.summary import NONE_COULD_FAIL, Summary, counted, describe_incomplete
 from shardnet.dev.exploring.states.closures import NotRepeatable
-from shardnet.dev.exploring.states.records import STOP, DeliveryMove, Move, Plan, StepMove, Verdict
+from shardnet.dev.exploring.states.records import STOP, DeliveryMove, JobMove, Move, Plan, StepMove, Verdict
 from shardnet.dev.exploring.states.summary import Report
 
 REASONS_MAX = 3
@@ -31,7 +32,6 @@ _SCOPES = {
     "states": "stopped at the limit of states",
 }
 _LIMITS = {"states": "states_max", "time": "seconds_max", "memory": "megabytes_max"}
-_REAL_ONLY = "An order on the real chains failed all the same, so its failure depends on time, on fees, or on state outside the chains."
 
 
 class StateSearches:
@@ -56,7 +56,7 @@ class StateSearches:
         reports = [first]
         is_clock_needed = bool(self._options.advance_clock) or first.depends_on_time
         if has_failed and first.ending == "complete" and not first.failures:
-            summary.cautions.append(_REAL_ONLY)
+            summary.cautions.append(self._real_only(first))
         if self._has_failure() or summary.unproven:
             summary.is_complete &= not is_clock_needed
         elif is_clock_needed and self._options.advance_clock is False:
@@ -158,14 +158,23 @@ class StateSearches:
 
     def _name_of(self, move: Move) -> str:
         """Return the name that a move of the model has at the present point of the order."""
-        if isinstance(move, StepMove):
-            return list(self._kit.steps)[move.user]
-        if isinstance(move, DeliveryMove):
-            name = f"{move.source}>{move.destination}"
-        else:
-            names = {(job.shard, job.record.adapter, job.record.number): name for name, job in self._run.order.backlog.jobs.items()}
-            name = names.get((move.shard, move.adapter, move.number), "")
+        match move:
+            case StepMove():
+                return list(self._kit.steps)[move.user]
+            case DeliveryMove():
+                name = f"{move.source}>{move.destination}"
+            case JobMove():
+                names = {(job.shard, job.record.adapter, job.record.number): name for name, job in self._run.order.backlog.jobs.items()}
+                name = names.get((move.shard, move.adapter, move.number), "")
+            case _:
+                assert_never(move)
         return f"{name}>{move.failure}" if move.failure else name
+
+    def _real_only(self, report: Report) -> str:
+        opening = "An order on the real chains failed all the same"
+        if report.time_readers:
+            return f"{opening}, probably because time passes there. The time is read by {self._with_names(report.time_readers)}."
+        return f"{opening}, so its failure depends on time, on fees, or on state outside the chains."
 
     def _model_only(self, order: Order) -> list[str]:
         delays = self._kit.spelling.option("search", "delays")
