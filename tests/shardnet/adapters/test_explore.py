@@ -62,12 +62,11 @@ def rebasing_vault(network, version):
 def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     users, invariant = rebasing_vault(network, "5.3.0")
     with pytest.raises(OrderFailed) as failed:
-        network.explore(users, invariant, **DELAYS)
-    assert failed.value.exploration.summary == "Ran 4 orders (all that are distinct), and 1 failed."
+        network.explore(users, invariant)
     assert sorted(failed.value.lines[:2]) == ["alice bridges 10", "keeper adds yield and rebases"]
     assert failed.value.lines[2:] == ("shard 1 runs the job from line 2", "shard 1 runs the job from line 1")
     assert failed.value.replay == "alice,keeper,keeper>1.1,alice>1.1"
-    (shown,) = re.findall(r"^```text\n(Ran \d+ orders.*?)```", (ROOT / "docs/guide/standards.md").read_text(), re.MULTILINE | re.DOTALL)
+    (shown,) = re.findall(r"^```text\n(Searched \d+ states.*?)```", (ROOT / "docs/guide/standards.md").read_text(), re.MULTILINE | re.DOTALL)
     assert str(failed.value).startswith(f"{shown}Call tree of line 1")
     with pytest.raises(OrderFailed, match=r"a replay.*\n(.*\n)*.*line 1  \[handle\]"):
         network.explore(users, invariant, replay=failed.value.replay)
