@@ -67,8 +67,11 @@ def run_tests(stage: Stage, project: Project, runner: str, *, is_updated: bool) 
         stage.run("forge", "build", "--skip", "test", folder=folder)
     _copy_build(folder, build)
     if runner == "node":
-        output = stage.run("node", "--test", "--test-reporter=tap", *tests, folder=folder)
-        count = len(re.findall(r"^ *(?:test|it)\(", source, re.MULTILINE))
+        # The search of `explore` has moved into `dev`, so an old kit is told to update. Its other tests pass.
+        outdated = 0 if is_updated else source.count(".explore(")
+        output = stage.run("node", "--test", "--test-reporter=tap", *tests, folder=folder, exit_code=1 if outdated else 0)
+        assert not outdated or "to update it, delete lib/shardnet-kit and run shardnet init" in output, output
+        count = len(re.findall(r"^ *(?:test|it)\(", source, re.MULTILINE)) - outdated
         assert f"# pass {count}\n" in output, output
     elif runner == "pytest":
         output = stage.run(
