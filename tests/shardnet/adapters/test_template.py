@@ -39,4 +39,4 @@ def test_the_template_passes_and_its_search_finds_a_missing_guard(tmp_path):
     source = tmp_path / "src" / "RateMirror.sol"
     source.write_text(source.read_text().replace(GUARD, ""))
     run(tmp_path, "forge", "build", "--skip", "test", FOUNDRY_LINT_LINT_ON_BUILD="false")
-    assert "Ran 8 orders (all that are distinct), and 4 failed" in run_pytest("-k", "any_order")
+    assert "Searched 18 states (every order) with 4 outcomes, and 2 failed" in run_pytest("-k", "any_order")
