@@ -66,7 +66,8 @@ def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     assert sorted(failed.value.lines[:2]) == ["alice bridges 10", "keeper adds yield and rebases"]
     assert failed.value.lines[2:] == ("shard 1 runs the job from line 2", "shard 1 runs the job from line 1")
     assert failed.value.replay == "alice,keeper,keeper>1.1,alice>1.1"
-    (shown,) = re.findall(r"^```text\n(Searched \d+ states.*?)```", (ROOT / "docs/guide/standards.md").read_text(), re.MULTILINE | re.DOTALL)
+    guide = (ROOT / "docs/guide/standards.md").read_text()
+    (shown,) = re.findall(r"^```text\n(Searched \d+ states.*?)```", guide, re.MULTILINE | re.DOTALL)
     assert str(failed.value).startswith(f"{shown}Call tree of line 1")
     with pytest.raises(OrderFailed, match=r"a replay.*\n(.*\n)*.*line 1  \[handle\]"):
         network.explore(users, invariant, replay=failed.value.replay)
