@@ -75,7 +75,7 @@ def test_a_refusal_of_the_second_search_is_no_pass(probes):
     scenario = users(bob=[probes.there.write.noteTime, probes.there.write.addIfLater, reads_later])
     with pytest.raises(UserError, match=r"reads block\.prevrandao"):
         probes.explore(scenario)
-    assert probes.explore(scenario, search=None).summary.endswith("Ran 1 order (all that are distinct), and none failed.")
+    assert probes.explore(scenario, search=None).summary.endswith("timestamps, ran 1 order (all that are distinct), and none failed.")
     summary = probes.explore(scenario, advance_clock=False).summary
     assert "In every order of this search, but not on the real chains, bob acts 3, which sends no transaction" in summary
 
