@@ -25,6 +25,8 @@ def test_adapter_prints_its_address_and_ids_and_refills_the_pools(network):
     assert done.stdout.count("added 99 coins to the pool on shard 1") == done.stdout.count("added") == 1
     assert done.stdout.endswith(f"the basic layerzero adapter is at {endpoint.address}, and the shards have the endpoint ids 1, 2, 3\n")
     assert run_command("adapter", "layerzero", "--no-strict", "-q", "--rpc", network.url).stdout == f"{endpoint.address}\n"
+    kept = run_command("adapter", "layerzero", "-q", "--rpc", network.url)
+    assert (kept.stdout, "only the basic layerzero adapter" in kept.stderr) == (f"{endpoint.address}\n", True)
     refused = run_command("adapter", "layerzero", "--no-strict", "--pool", "1000000000", "--rpc", network.url)
     assert (refused.returncode, "choose a smaller pool" in refused.stderr) == (1, True)
 
