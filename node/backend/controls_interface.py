@@ -187,6 +187,10 @@ class ControlsBackend(Protocol):
         """Deliver a message as `deliver_message` does, but make it fail. Raise InvalidControl if a real network could not."""
         ...
 
+    async def mine_round(self) -> list[int]:
+        """Mine one block on each shard, without messages that these blocks send. Return the heights. May raise InvalidControl."""
+        ...
+
     async def jump_epoch(self) -> int:
         """Mine beacon blocks until the next epoch has begun, and return its number. May raise InvalidControl (TOO_MANY_BLOCKS)."""
         ...

@@ -249,6 +249,9 @@ class Controls:
     async def fail_message(self, source: int, destination: int, failure: Failure) -> CrossShardReceipt:
         raise _unsupported("only shardnet dev can make a cross-shard message fail")
 
+    async def mine_round(self) -> list[int]:
+        raise _unsupported("only shardnet dev can mine in rounds")
+
     async def jump_epoch(self) -> int:
         beacon = self._core.beacon.number
         length = self._core.context.parameters.epoch_length

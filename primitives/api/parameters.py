@@ -64,6 +64,7 @@ class NetworkParameters(UpgradeState, kw_only=True):
     shard_count: Quantity
     chain_id_base: Quantity
     developer_controls: bool
+    block_time_ms: Quantity
     idle_block_time_ms: Quantity
     epoch_length: Quantity
     committees: str

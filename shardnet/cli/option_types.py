@@ -53,6 +53,15 @@ class Percent(click.ParamType[int]):
         return int(text)
 
 
+class Percents(click.ParamType[tuple[int, ...]]):
+    """Option type for a whole percentage, or several such as 10%,50%."""
+
+    name = "percents"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, ...]:
+        return tuple(Percent().convert(word.strip(), param, ctx) for word in str(value).split(","))
+
+
 class ShardCounts(click.ParamType[tuple[int, ...]]):
     """Option type for a number of shards, or several such as 1,2."""
 

@@ -23,7 +23,7 @@ def address_of(sender: str) -> str:
     return str(load_account(sender).address) if len(sender) == KEY_CHARACTERS else sender
 
 
-def call_object(sender: str, to: str, value: int, data: bytes) -> dict[str, str]:
+def call_object(sender: str, to: Any, value: int, data: bytes) -> dict[str, str]:
     """Return the call object that `eth_call`, `eth_estimateGas` and `submit` take."""
     return {"from": address_of(sender), "to": to, "value": hex(value), "data": "0x" + data.hex()}
 

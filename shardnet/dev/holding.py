@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 
 from node.controls.messages import head_summary, held_nonces
 from node.core.core import Core
@@ -57,7 +58,7 @@ class Holding:
             for _ in range(DELIVERY_BLOCKS_MAX):
                 height = max(chain.tree.head.info.height, chain.started_height) + 1
                 # Nothing runs between the two requests, so automine adds no second block.
-                self._driver.handle(HoldMessages(True, (source, destination, receipt.nonce)))
+                self._driver.handle(HoldMessages(True, {(source, destination): receipt.nonce + 1}))
                 await mine_until(height)
                 if head_summary(self._core, destination).incoming[source].count > receipt.nonce:
                     return
@@ -65,6 +66,21 @@ class Holding:
             self._driver.handle(HoldMessages(True))
             self._driver.advance()
         raise Interrupted("delivery_blocks_max", f"the held message was not delivered within {DELIVERY_BLOCKS_MAX} blocks")
+
+    @contextmanager
+    def holding_new_messages(self) -> Iterator[None]:
+        """Hold back the messages that are sent during the `with` block. Earlier ones stay held only if they are held already."""
+        if self._core.production.holds_messages:
+            yield
+            return
+        shards = self._core.shards
+        sent = {(source, to): head_summary(self._core, source).outgoing[to].count for source in shards for to in shards}
+        self._driver.handle(HoldMessages(True, sent))
+        try:
+            yield
+        finally:
+            self._driver.handle(HoldMessages(False))
+            self._driver.advance()
 
     async def _until(self, is_done: Callable[[], bool]) -> None:
         await self._driver.until(lambda: self._driver.is_at_rest or is_done())

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client import abis
 from shardnet.client.abis.proxies import ContractFinder, is_precompile
 from shardnet.client.api.network import get_shard_count
-from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit, traced_error
+from shardnet.client.calls import CALL_TRACER, address_of, call_object, cause_of, failure_of, submit, traced_error
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
@@ -47,6 +48,17 @@ class Transaction:
     """The result of `eth_getTransactionReceipt`."""
 
 
+class Call(NamedTuple):
+    """A transaction that is not signed yet. The fields are the arguments of `Shard.send`."""
+
+    shard: int
+    to: str | None
+    data: bytes
+    value: int
+    sender: str | None
+    gas: int | None
+
+
 class Session:
     """The state that the shards of one network share: the connection, the accounts and the known ABIs."""
 
@@ -58,6 +70,14 @@ class Session:
         self.abis = known
         self.declared: dict[tuple[int, str], abis.Contract] = {}
         """The contracts that the test has deployed or named, by shard and lower-case address."""
+        self.queue: Callable[[Call], Transaction] | None = None
+        """If set, `Shard.send` passes its transaction to this function, and sends nothing."""
+
+    def add_key(self, key: str) -> str:
+        """Let the address of a secret key act as a `sender`, and return that address."""
+        address = address_of(key)
+        self._keys[address.lower()] = key
+        return address
 
     def signer(self, sender: str | None) -> str:
         """Return the secret key of `sender` (default: the first account) if known. Otherwise return its address or key as given."""
@@ -113,16 +133,23 @@ class Shard:
         __tracebackhide__ = True
         check_wei(value)
         check_integers(gas=gas)
+        if self._session.queue is not None:
+            return self._session.queue(Call(self.number, address_in("to", to), data, value, sender, gas))
         if data and hasattr(to, "abi"):
             self._require_code(to.address)
         signer = self._session.signer(sender)
         call = call_object(signer, address_in("to", to), value, data)
-        hash = submit(self._rpc, signer, call, int(self._run("eth_estimateGas", call), 16) if gas is None else gas)
+        hash = submit(self._rpc, signer, call, self._estimate_gas(call) if gas is None else gas)
         late = NotCompleted(f"{hash} is not mined after {TIMEOUT_SECONDS:g} s: check that automine is on")
         (receipt,) = TransactionSender(self._rpc).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
         if receipt["status"] != "0x1":
             raise self.failure(hash)
         return Transaction(hash, self.number, self.events(receipt), receipt)
+
+    def _estimate_gas(self, call: dict[str, str]) -> int:
+        """Return the gas that a JSON-RPC call object needs. Raise Reverted if it fails."""
+        __tracebackhide__ = True
+        return int(self._run("eth_estimateGas", call), 16)
 
     def _require_code(self, address: str) -> None:
         """Raise UserError unless a call to `address` runs code. It would otherwise succeed, and leave its coins there."""
@@ -206,6 +233,18 @@ class Shard:
 def client_of(shard: Shard) -> ShardClient:
     """Return a shard's connection, in the form that `shardnet.client` takes."""
     return shard._rpc
+
+
+def session_of(shard: Shard) -> Session:
+    """Return the state that a shard shares with the others of its network."""
+    return shard._session
+
+
+def checked_estimate(shard: Shard, call: dict[str, str]) -> int:
+    """Return the gas that a JSON-RPC call object needs. Raise Reverted if it fails, and UserError if its data reaches no contract."""
+    if call["to"] is not None and call["data"] != "0x":
+        shard._require_code(call["to"])
+    return shard._estimate_gas(call)
 
 
 def declared_name(shard: Shard, address: str) -> str | None:

@@ -36,7 +36,7 @@ _NONCE_EVENTS = (
 _NONCE_MASKS = [bloom_bits(keccak256(signature)) for signature in _NONCE_EVENTS]
 _NO_LOGS = b"\xb9\x01\x00" + bytes(256)
 """An empty bloom filter in an encoded header. Searching for it is faster than decoding."""
-_DELIVERING = ("dev_settle", "dev_deliverMessage", "dev_failMessage", "dev_holdMessages")
+_DELIVERING = ("dev_settle", "dev_deliverMessage", "dev_failMessage", "dev_holdMessages", "dev_mineRound")
 _BASIC_KEPT = (
     "the stored chain keeps its basic {standard} adapter, which accepts messages that fail in production: "
     "start a new chain to get the strict one, or add :no-strict to --adapter"

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 
 from node.core.effects import Control
 from shard.results import BlockResult, Edited
@@ -13,8 +14,8 @@ class HoldMessages(Control):
     """Event: a developer pauses or resumes the delivery of cross-shard messages."""
 
     is_on: bool
-    passing: tuple[int, int, int] | None = None
-    """The (source, destination, nonce) of one message that may be delivered while delivery is paused."""
+    passing: Mapping[tuple[int, int], int] = field(default_factory=dict)
+    """By (source, destination), how many of a channel's first messages may be delivered while delivery is paused."""
 
 
 @dataclass(frozen=True, slots=True)

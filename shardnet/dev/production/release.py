@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from consensus.beacon.economy import is_empty_settlement
 from node.core.context import Context
 from node.core.receipts.outgoing import stored_receipts
@@ -20,7 +22,7 @@ class Hold:
     def __init__(self, context: Context) -> None:
         self._context = context
         self.is_on = context.read(HOLD_KEY) is not None
-        self._passing: tuple[int, int, int] | None = None
+        self._passing: Mapping[tuple[int, int], int] = {}
 
     def apply(self, event: HoldMessages) -> None:
         """Pause or resume the delivery of cross-shard messages, as `event` requests."""
@@ -30,9 +32,7 @@ class Hold:
 
     def released(self, source: int, destination: int, count: int) -> int:
         """Return how many of a channel's first `count` messages may be delivered. This is `count`, unless a developer paused delivery."""
-        if not self.is_on:
-            return count
-        return min(count, self._passing[2] + 1) if self._passing is not None and self._passing[:2] == (source, destination) else 0
+        return min(count, self._passing.get((source, destination), 0)) if self.is_on else count
 
 
 class Deferral:

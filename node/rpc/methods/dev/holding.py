@@ -45,3 +45,9 @@ async def fail_message(context: Context, arguments: list[object]) -> object:
     if not isinstance(name, str) or name not in FAILURES:
         raise invalid_params('invalid argument 2: the failure must be "skip" or "out-of-gas"')
     return _render(context, await controls_of(context).fail_message(source, destination, FAILURES[name]))
+
+
+@dev_method("dev_mineRound() -> array", is_everywhere=True)
+async def mine_round(context: Context, arguments: list[object]) -> object:
+    """Mines one block on each shard and returns their heights. The messages that they send wait for later blocks. Needs automine off."""
+    return [hex(height) for height in await controls_of(context).mine_round()]
