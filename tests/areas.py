@@ -155,7 +155,7 @@ AREAS = {
             "tests/e2e/test_load.py",
             "tests/e2e/test_soak.py",
         ),
-        sources=("benchmarks/",),
+        sources=("benchmarks/", "shardnet/workload/", "shardnet/cli/verify/workload/", "shardnet/template-shared/workload.py.in"),
     ),
 }
 SUITES = {QUICK: {QUICK}, LONG: {LONG}, GATE: {QUICK, LONG}, RELEASE: set(AREAS)} | {name: {name} for name in AREAS}

@@ -205,6 +205,7 @@ check_project() {
         "$uv" tool install --quiet --python "$python" --overrides "$root/requirements/overrides.txt" \
             --constraints "$root/requirements/runtime.lock" "$work"/dist/*.whl
         check_template counter 2 4
+        shardnet bench workload.py --shards 2 --blocks 4 | grep "by ShardToken"
         check_template layerzero 3 3
     )
     say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"

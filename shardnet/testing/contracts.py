@@ -39,7 +39,8 @@ class Functions(Generic[Result]):
     def __getitem__(self, name: str) -> Callable[..., Result]:
         __tracebackhide__ = True
         functions = [entry for entry in self._compiled.abi if entry["type"] == "function"]
-        entries = [entry for entry in functions if name in (entry["name"], _signature(entry), _signature_with_results(entry))]
+        overloads = [entry for entry in functions if entry["name"] == str(name).partition("(")[0]]
+        entries = [entry for entry in overloads if name in (entry["name"], _signature(entry), _signature_with_results(entry))]
         if not entries:
             known = ", ".join(sorted({entry["name"] for entry in functions}))
             raise AttributeError(printable(f"{self._compiled.name} has no function {name}: compile it again, or use one of {known}"))

@@ -57,6 +57,8 @@ class Call(NamedTuple):
     value: int
     sender: str | None
     gas: int | None
+    needs_code: bool = False
+    """Whether `to` must have code, because it was given as a contract."""
 
 
 class Session:
@@ -133,35 +135,19 @@ class Shard:
         __tracebackhide__ = True
         check_wei(value)
         check_integers(gas=gas)
+        needs_code = bool(data) and hasattr(to, "abi")
         if self._session.queue is not None:
-            return self._session.queue(Call(self.number, address_in("to", to), data, value, sender, gas))
-        if data and hasattr(to, "abi"):
-            self._require_code(to.address)
+            return self._session.queue(Call(self.number, address_in("to", to), data, value, sender, gas, needs_code))
+        if needs_code:
+            require_code(self, to.address)
         signer = self._session.signer(sender)
         call = call_object(signer, address_in("to", to), value, data)
-        hash = submit(self._rpc, signer, call, self._estimate_gas(call) if gas is None else gas)
+        hash = submit(self._rpc, signer, call, estimate_gas(self, call) if gas is None else gas)
         late = NotCompleted(f"{hash} is not mined after {TIMEOUT_SECONDS:g} s: check that automine is on")
         (receipt,) = TransactionSender(self._rpc).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
         if receipt["status"] != "0x1":
             raise self.failure(hash)
         return Transaction(hash, self.number, self.events(receipt), receipt)
-
-    def _estimate_gas(self, call: dict[str, str]) -> int:
-        """Return the gas that a JSON-RPC call object needs. Raise Reverted if it fails."""
-        __tracebackhide__ = True
-        return int(self._run("eth_estimateGas", call), 16)
-
-    def _require_code(self, address: str) -> None:
-        """Raise UserError unless a call to `address` runs code. It would otherwise succeed, and leave its coins there."""
-        __tracebackhide__ = True
-        if is_precompile(address) or any(self.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
-            return
-        remedy = "check the address, or deploy it again if a revert to a snapshot has undone its deployment"
-        for shard in reversed(range(get_shard_count(self._rpc))):
-            with suppress(CallRefused):  # The node may not reach that shard.
-                if ShardClient(self._session.client, shard).call("eth_getCode", address, "latest") != "0x":
-                    remedy = f"call it on shard {shard}, or deploy it here too"
-        raise UserError(f"shard {self.number} has no contract at {address}, so nothing was sent: {remedy}")
 
     def failure(self, hash: str) -> Reverted:
         """Return the cause of a failed transaction of this shard."""
@@ -240,17 +226,35 @@ def session_of(shard: Shard) -> Session:
     return shard._session
 
 
-def checked_estimate(shard: Shard, call: dict[str, str]) -> int:
-    """Return the gas that a JSON-RPC call object needs. Raise Reverted if it fails, and UserError if its data reaches no contract."""
-    if call["to"] is not None and call["data"] != "0x":
-        shard._require_code(call["to"])
-    return shard._estimate_gas(call)
+def estimate_gas(shard: Shard, call: dict[str, str]) -> int:
+    """Return the gas that a JSON-RPC call object needs. Raise Reverted if it fails."""
+    __tracebackhide__ = True
+    return int(shard._run("eth_estimateGas", call), 16)
+
+
+def require_code(shard: Shard, address: str) -> None:
+    """Raise UserError unless a call to `address` runs code. It would otherwise succeed, and leave its coins there."""
+    __tracebackhide__ = True
+    if is_precompile(address) or any(shard.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
+        return
+    remedy = "check the address, or deploy it again if a revert to a snapshot has undone its deployment"
+    for other in reversed(range(get_shard_count(shard._rpc))):
+        with suppress(CallRefused):  # The node may not reach that shard.
+            if ShardClient(shard._session.client, other).call("eth_getCode", address, "latest") != "0x":
+                remedy = f"call it on shard {other}, or deploy it here too"
+    raise UserError(f"shard {shard.number} has no contract at {address}, so nothing was sent: {remedy}")
 
 
 def declared_name(shard: Shard, address: str) -> str | None:
     """Return the name of the contract that the test has deployed or named at an address, or None."""
     declared = shard._session.declared.get((shard.number, address.lower()))
     return None if declared is None else declared.name
+
+
+def contract_name(shard: Shard, address: str) -> str | None:
+    """Return the name of the contract at an address, as known from its code or from the test, or None."""
+    owners = shard._owners(ContractFinder(shard._rpc, shard._session.abis, "latest"), address)
+    return next((each.name for each in owners if each is not None), None)
 
 
 def new_connection(shard: Shard, timeout: float) -> Client:

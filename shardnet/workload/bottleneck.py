@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from shardnet.testing.shards import Shard, declared_name
+from shardnet.client.adapters.directory import standard_of
+from shardnet.testing.shards import Shard, client_of, contract_name
 from shardnet.workload.actions import JOB, Cause
 from shardnet.workload.engines import Engine
 from shardnet.workload.meter import Meter, ShardMeter
@@ -64,7 +65,9 @@ def _name(shard: Shard, cause: Cause) -> str:
         return "contract creations"
     if not cause.data:
         return "coin transfers and refunds"
-    contract = declared_name(shard, cause.to) or cause.to
+    if standard := standard_of(client_of(shard), cause.to):
+        return f"the {standard} adapter"
+    contract = contract_name(shard, cause.to) or cause.to
     if cause.kind == "result":
         return f"the callback of {contract}"
     return f"{contract}.{shard.function_name(cause.to, cause.data) or '0x' + cause.data[:4].hex()}"

@@ -12,13 +12,13 @@ from typing import NamedTuple
 from primitives.errors import UserError
 from shardnet.client.rpc import CallRefused
 from shardnet.testing.network import Network
-from shardnet.testing.shards import Call, Reverted, checked_estimate, session_of
+from shardnet.testing.shards import Call, Reverted, estimate_gas, require_code, session_of
 from shardnet.workload.actions import JOB, TRANSACTION, Action, Cause, Part
 from shardnet.workload.costs import Costs
 from shardnet.workload.engines import Block, Engine
 from shardnet.workload.file import User, Workload
 from shardnet.workload.joining import Joiner
-from shardnet.workload.wallets import Wallets
+from shardnet.workload.wallets import NO_COINS, Wallets
 
 GAS_MARGIN = 1.25
 NEW_SLOT_GAS = 25_000
@@ -28,7 +28,6 @@ PARTS_MAX = 1_000
 IDLE_BLOCKS_MAX = 60
 """Maximum number of block times in which no action in flight makes progress."""
 _GOLDEN_RATIO = (1 + math.sqrt(5)) / 2
-_NO_COINS = "insufficient funds"
 
 
 class Progress(NamedTuple):
@@ -57,6 +56,8 @@ class Driver:
         self._joiner = Joiner(network.shards)
         self._random = Random(1)
         self._gas_limits: dict[tuple[object, ...], int] = {}
+        self._contracts: set[tuple[int, str]] = set()
+        """The shards and addresses at which code has been found."""
         self._unsent: list[Action] = []
         """The actions that have ended because a gas estimate failed. They are reported with the next block."""
         self._progress_time = engine.now
@@ -95,7 +96,7 @@ class Driver:
         try:
             blocks = self.engine.step(self._wallets.take_signed())
         except CallRefused as error:
-            if _NO_COINS not in error.message:
+            if NO_COINS not in error.message:
                 raise
             raise UserError(f"a user of {self.workload.path} has run out of coins: raise --coins") from error
         progress = [self._read(block) for block in blocks]
@@ -134,6 +135,9 @@ class Driver:
         action.steps_sent += 1
         call = action.step.call
         try:
+            if call.needs_code and call.to is not None and (call.shard, call.to) not in self._contracts:
+                require_code(self.shards[call.shard], call.to)
+                self._contracts.add((call.shard, call.to))
             gas = self._gas_limit(action, call) if call.gas is None else call.gas
             hash = self._wallets.sign(call, gas, self.engine.base_fee_wei)
         except Reverted as error:
@@ -141,14 +145,14 @@ class Driver:
             return False
         except UserError as error:
             advice = f"the sender has too few coins on shard {call.shard}: send on `user.shard`, or raise --coins"
-            raise self.workload.mistake_at(action.step, advice if _NO_COINS in str(error) else str(error)) from error
+            raise self.workload.mistake_at(action.step, advice if NO_COINS in str(error) else str(error)) from error
         self._joiner.expect(hash, action, Cause(TRANSACTION, call.shard, call.to, call.data, self.engine.now))
         return True
 
     def _gas_limit(self, action: Action, call: Call) -> int:
         kind = action.name, action.should_cross, action.steps_sent, call.shard, call.data[:4], len(call.data)
         if self.estimates_always or kind not in self._gas_limits:
-            estimate = checked_estimate(self.shards[call.shard], self._wallets.call_object(call))
+            estimate = estimate_gas(self.shards[call.shard], self._wallets.call_object(call))
             limit = int(estimate * GAS_MARGIN) + (NEW_SLOT_GAS if call.data else 0)
             self._gas_limits[kind] = max(limit, self._gas_limits.get(kind, 0))
         return self._gas_limits[kind]

@@ -119,8 +119,7 @@ class Meter:
             shard.transaction_delay += delay
         shard.messages += part.messages
         self._mined_gas += part.gas
-        selector = b"" if cause.kind == "result" else cause.data[:4]
-        function = Function(cause.kind, cause.to if cause.data else None, selector)
+        function = Function(cause.kind, cause.to if cause.data else None, cause.data[:4])
         shard.gas_by_function[function] += part.gas
         shard.examples.setdefault(function, cause)
 

@@ -68,6 +68,6 @@ def _try_all(driver: Driver, turn: int) -> dict[tuple[str, bool], list[Action]]:
 
 
 def _largest_gas_limit(driver: Driver, actions: list[Action]) -> int:
-    samples = {(part.shard, part.cause.kind, part.cause.data[:12]): part for action in actions for part in action.parts}
+    samples = {(part.shard, part.cause.kind, part.cause.data[:4]): part for action in actions for part in action.parts}
     transactions = [client_of(driver.shards[part.shard]).call("eth_getTransactionByHash", part.hash) for part in samples.values()]
     return max(int(each["gas"], 16) for each in transactions)

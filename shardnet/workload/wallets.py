@@ -19,6 +19,8 @@ from shardnet.testing.shards import TIMEOUT_SECONDS, Call, session_of
 from shardnet.workload.engines import Signed, patient_clients, submit
 from shardnet.workload.file import User
 
+NO_COINS = "insufficient funds"
+"""The words in which a node rejects a transaction that its sender cannot pay for."""
 MAX_FEE_WEI_MIN = 100 * 10**9
 BASE_FEE_MULTIPLE = 4
 """A transaction offers this multiple of the base fee, or `MAX_FEE_WEI_MIN` if that is more. It lasts through eleven full blocks."""
@@ -79,10 +81,12 @@ class Wallets:
         return call_object(self._account(call.sender)[0], call.to, call.value, call.data)
 
     def sign(self, call: Call, gas: int, base_fee_wei: int) -> str:
-        """Sign a transaction with its sender's next nonce, and return its hash. Raise UserError if the sender's key is unknown."""
+        """Sign a transaction with its sender's next nonce, and return its hash. Raise UserError if the sender has no key or no coins."""
         address, key = self._account(call.sender)
         nonce = self._nonces.get((address, call.shard))
         if nonce is None:
+            if not self._network.shards[call.shard].balance(address):
+                raise UserError(NO_COINS)
             nonce = int(self._clients[call.shard].call("eth_getTransactionCount", address, "pending"), 16)
         self._nonces[address, call.shard] = nonce + 1
         signed = encode_signed(

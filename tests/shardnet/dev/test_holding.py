@@ -88,3 +88,15 @@ def test_held_messages_stay_held_across_a_restart_and_interval_mining(tmp_path: 
         assert (held(dev), dev.balance(RECEIVER, 1)) == ([4], 3)
         dev("dev_holdMessages", False)
         wait_until("the last message", lambda: dev.balance(RECEIVER, 1) == 7, dev.process)
+
+
+def test_a_round_delivers_only_the_messages_of_earlier_rounds(dev: Dev) -> None:
+    with pytest.raises(CallRefused, match=r"call evm_setAutomine\(false\) first"):
+        dev("dev_mineRound")
+    dev("evm_setAutomine", False)
+    dev.send_across(1)
+    assert (dev("dev_mineRound"), dev.balance(RECEIVER, 1)) == (["0x2", "0x2"], 0)
+    dev.send_across(2)
+    assert (dev("dev_mineRound"), dev.balance(RECEIVER, 1), held(dev)) == (["0x3", "0x3"], 1, [])
+    dev("dev_holdMessages", True)
+    assert (dev("dev_mineRound"), dev.balance(RECEIVER, 1), held(dev)) == (["0x4", "0x4"], 1, [2])

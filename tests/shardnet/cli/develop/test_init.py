@@ -30,7 +30,7 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     folder = tmp_path / "new" / "my app"
     result, files = initialized(folder, capsys), contents(folder)
     assert sorted(result["written"]) == sorted(files)
-    assert {".gitignore", "pytest.ini", "test/test_counter.py", "lib/shardnet-kit/contracts/ShardApp.sol"} <= files.keys()
+    assert {".gitignore", "pytest.ini", "workload.py", "test/test_counter.py", "lib/shardnet-kit/contracts/ShardApp.sol"} <= files.keys()
     assert WORKFLOW in files
     assert os.access(folder / "lib/shardnet-kit/solc.cjs", os.X_OK)
     assert files["lib/shardnet-kit/LICENSE"] == (init.PACKAGE.parent / "LICENSE").read_bytes()
