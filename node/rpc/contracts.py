@@ -47,9 +47,9 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
         if here is not None:
             return await here.request(Code("latest", address))
         found = await _call_peer(context, shard, "eth_getCode", data(address), "latest")
+        return bytes.fromhex(found[2:]) if isinstance(found, str) else None
     except LOOKUP_ERRORS:
         return None
-    return bytes.fromhex(found[2:]) if isinstance(found, str) else None
 
 
 async def find_home(context: Context, shard: int, address: bytes) -> Home | None:

@@ -12,12 +12,15 @@ from eth_abi import decode
 
 from node.executors.requests.calls import Creator
 from node.rpc.context import Context
-from node.rpc.contracts import read_code
+from node.rpc.contracts import LOOKUP_ERRORS, read_code
 from node.rpc.errors import RpcError
 from node.rpc.shard_reads import read, stored_logs, view
-from shard.contracts import MOVER, MOVER_CONTRACT
+from primitives.errors import InvalidTransaction
+from shard.contracts import DEPLOYER_ADDRESS, MOVER, MOVER_CONTRACT
 from shard.contracts.artefacts import abi_type
 from shard.moving.records import Stage
+from shard.moving.stubs import decode_stub
+from shard.placement.warnings import MAY_MOVE, OWNER, has_function
 from shard.transactions.rlp import creation_address
 from shard.views import LogFilter, LogView
 
@@ -107,6 +110,44 @@ async def find_derivation(context: Context, shards: Sequence[int], contract: byt
             return creator, steps
         contract = creator
     return None
+
+
+async def find_obstacle(context: Context, contract: bytes, source: int, target: int) -> str | None:
+    """Return a sentence that says why nobody can move a contract to shard `target`. Return None if there is no proof of that."""
+    there = await read_code(context, target, contract)
+    if there and decode_stub(there) is None:
+        return f"Another contract has its address on shard {target}."
+    try:
+        if await _comes_from_deployer(context, source, contract):
+            return "The deterministic deployer created it, so nobody can authorize a move."
+        if not await _can_consent(context, source, contract, target):
+            return "It has neither an owner nor a mayMove() function, so nobody can request a move."
+    except (*LOOKUP_ERRORS, InvalidTransaction):
+        return None
+    return None
+
+
+async def _comes_from_deployer(context: Context, shard: int, contract: bytes) -> bool:
+    """Return whether the deterministic deployer created a contract, or one of the factories that led to it."""
+    for _ in range(DERIVATION_STEPS_MAX):
+        found = await read(context, shard, Creator(contract))
+        if found is None:
+            return False
+        contract = found[1]
+        if contract == DEPLOYER_ADDRESS:
+            return True
+    return False
+
+
+async def _can_consent(context: Context, shard: int, contract: bytes, target: int) -> bool:
+    """Return whether a contract has an owner or a `mayMove` function. It is also called, because a proxy's code shows neither."""
+    code = await read_code(context, shard, contract)
+    if not code or has_function(code, MAY_MOVE):
+        return True
+    owner = await view(context, shard, contract, OWNER)
+    if owner is not None and any(owner):
+        return True
+    return bool(await view(context, shard, contract, MAY_MOVE + target.to_bytes(32, "big") + bytes(32)))
 
 
 async def _find_creation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, int] | None:

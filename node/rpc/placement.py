@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 import trio
@@ -19,9 +19,10 @@ from primitives.api.placement import MoveWarning
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.moving.stubs import decode_stub
 from shard.placement.advice import Move
+from shard.placement.following import THROUGH_MAX, FollowedCalls
 from shard.placement.measure import ShardLoad, is_well_formed
-from shard.placement.names import address_of, is_users_name, shard_of
-from shard.placement.warnings import OWNER, has_owner, warnings_of
+from shard.placement.names import ADDRESS_BYTES, address_of, is_users_name, shard_of, split_addresses
+from shard.placement.warnings import OWNER, has_function, warnings_of
 from shard.views import CallRequest
 
 PEER_TIMEOUT_SECONDS = 2.0
@@ -32,6 +33,10 @@ BEHIND_BLOCKS = 16
 """If this node's measurement of a shard's load is more blocks than this behind the latest crosslink, it asks a peer for the load."""
 SHARED_MAX = 128
 """Maximum number of contracts to check for being deployed identically on every hosted shard. The busiest contracts are checked."""
+COMPARED_MAX = 16
+"""Maximum number of contracts whose code is read from several shards, because the code hashes do not show whether they are the same."""
+COMPARISON_TIMEOUT_SECONDS = 4.0
+"""Time for reading that code, which may come from a peer."""
 OWNER_TIMEOUT_SECONDS = 0.05
 """Timeout for the call that reads a contract's owner."""
 OWNER_GAS = 100_000
@@ -86,7 +91,7 @@ async def _remote_load(remote: RemoteShards, shard: int) -> ShardLoad | None:
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:
-    """Return the addresses of the busiest contracts that have the same code on every hosted shard, such as multi-shard tokens."""
+    """Return the addresses of the busiest contracts that are on every shard, such as multi-shard tokens."""
     called: dict[bytes, int] = {}
     for load in loads.values():
         for edge in load.edges:
@@ -95,11 +100,33 @@ async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> 
                     called[address_of(name)] = called.get(address_of(name), 0) + edge.gas
     wanted = sorted(called, key=lambda address: (-called[address], address))[:SHARED_MAX]
     hashes: dict[bytes, set[bytes]] = {address: set() for address in wanted}
-    hosted = [shard for _, shard in context.hosted() if shard is not None]
-    for shard in hosted if len(hosted) > 1 else ():
+    hosted = {number: shard for number, shard in context.hosted() if shard is not None}
+    for shard in hosted.values():
         for address, account in zip(wanted, await shard.accounts([("latest", address) for address in wanted]), strict=True):
             hashes[address].add(account.code_hash if account is not None and account.has_contract_code else b"")
-    return {address for address, found in hashes.items() if len(found) == 1 and b"" not in found}
+    present = [address for address in wanted if b"" not in hashes[address]]
+    shared = {address for address in present if len(hosted) > 1 and len(hashes[address]) == 1}
+    callers = _callers(loads)
+    doubtful = [address for address in present if address in callers and address not in shared][:COMPARED_MAX]
+    compared = [*hosted, *(number for number in loads if number not in hosted)][: max(2, len(hosted))]
+    with trio.move_on_after(COMPARISON_TIMEOUT_SECONDS):
+        for address in doubtful if len(compared) > 1 else ():
+            if await _has_same_size(context, address, compared):
+                shared.add(address)
+    return shared
+
+
+def _callers(loads: Mapping[int, ShardLoad]) -> set[bytes]:
+    """Return the addresses of the contracts that call other contracts or send messages."""
+    joined = {path.addresses[:-ADDRESS_BYTES] for load in loads.values() for path in load.paths.counted}
+    joined |= {departure.addresses for load in loads.values() for departure in load.paths.departures}
+    return {address for addresses in joined for address in split_addresses(addresses)}
+
+
+async def _has_same_size(context: Context, address: bytes, shards: Sequence[int]) -> bool:
+    """Return whether a contract's code has the same size on these shards. Immutables, such as a chain id, change only its hash."""
+    sizes = {len(await read_code(context, shard, address) or b"") for shard in shards}
+    return len(sizes) == 1 and 0 not in sizes
 
 
 async def has_left(context: Context, move: Move) -> bool:
@@ -110,7 +137,9 @@ async def has_left(context: Context, move: Move) -> bool:
     return False
 
 
-async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[MoveWarning]:
+async def warnings_for(
+    context: Context, move: Move, loads: Mapping[int, ShardLoad], followed: Sequence[FollowedCalls]
+) -> list[MoveWarning]:
     """Return warnings about what would break if `move` were carried out. Each warning names the contract that it concerns."""
     found: list[MoveWarning] = []
     group = set(move.contracts)
@@ -128,11 +157,21 @@ async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLo
         address = address_of(name)
         code = await read_code(context, shard, address) or b""
         texts = warnings_of(code, parameters.chain_id(shard), name in senders)
-        owner = await _owner(context, shard, address) if has_owner(code) else None
+        for shared in _passed_through(name, followed):
+            texts.append(f"Its cross-shard calls pass through {data(shared)}. Calls within a shard may need another function.")
+        owner = await _owner(context, shard, address) if has_function(code, OWNER) else None
         if owner is not None and name[:1] + owner not in group and await read_code(context, shard, owner):
             texts.append(f"Its owner {data(owner)} is a contract, so the move is refused unless the owner moves too.")
         found += [MoveWarning(data(address), text) for text in texts]
     return found
+
+
+def _passed_through(name: bytes, followed: Sequence[FollowedCalls]) -> list[bytes]:
+    """Return the addresses of the contracts on all shards that carry a contract's most frequent cross-shard calls."""
+    apart = [one for one in followed if name in (one.caller, one.callee) and shard_of(one.caller) != shard_of(one.callee)]
+    apart.sort(key=lambda one: -one.calls)
+    nearest = [one.through[0] if one.caller == name else one.through[-1] for one in apart]
+    return list(dict.fromkeys(nearest))[:THROUGH_MAX]
 
 
 async def _owner(context: Context, shard: int, address: bytes) -> bytes | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from msgspec import Meta, field
+from msgspec import UNSET, Meta, UnsetType, field
 
 from primitives.api.forms import Data, Quantity, Record
 
@@ -42,7 +42,8 @@ class ShardChoice(Record):
 class ContractPair(Record):
     """The traffic between two contracts, or between a contract and the users of a shard. The figures are moving averages per epoch.
 
-    Each shard measures the traffic that starts on it, so contracts on different shards can appear as two pairs.
+    Each shard measures the traffic that starts on it, so contracts on different shards can appear as two pairs. A call that passes
+    through contracts on all shards, such as a token, appears once for each of its steps, and once more as a pair with `through`.
     """
 
     contracts: list[PairMember]
@@ -50,12 +51,15 @@ class ContractPair(Record):
     calls: Quantity
     """The average number of calls between them per epoch, rounded to a whole number. Rare calls can therefore show as 0."""
     gas: Quantity
-    """The gas that those calls use per epoch. A cross-shard call counts with its gas limit."""
+    """The gas that those calls use per epoch. A cross-shard call counts with its gas limit. In a pair with `through`, it is the gas that
+    the called contract's own code uses."""
     changes: Quantity
     """The number of times per epoch that a user called one of the contracts and then the other."""
     milliseconds: Quantity | None
     """The mean delivery time of recent messages between their shards, in milliseconds. It is 0 if both are on the same shard, and null
     if no recent delivery is known. Each delivery is timed with block timestamps, which are in whole seconds."""
+    through: list[Data] | UnsetType = UNSET
+    """The addresses of up to 8 contracts on all shards that pass these calls on. It is missing if the calls are direct."""
 
 
 class PairMember(Record):
@@ -66,8 +70,8 @@ class PairMember(Record):
     address: Data | None
     """The contract's address, or null for the shard's users."""
     everywhere: bool
-    """Whether the contract has the same code on all shards that the node runs. The node checks only the 128 busiest contracts, and
-    only if it runs several shards."""
+    """Whether the contract is on all shards, judging by the shards that the node runs. The node checks only the 128 busiest contracts.
+    If it runs only one shard, it checks only the 16 busiest that call other contracts, and compares them with one other shard."""
 
 
 class PlacementAdvice(Record):
@@ -108,6 +112,9 @@ class PlacedContract(Record):
     """The shard's number."""
     address: Data
     """The contract's address."""
+    obstacle: str | UnsetType = UNSET
+    """A sentence that says why the contract cannot move, so that it must be deployed again on the target shard. It is missing if the
+    node knows of no obstacle."""
 
 
 class PlacementEstimate(Record):

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from shard.placement.crossings import predict_crossing
 from shard.placement.figures import gas_of
+from shard.placement.following import FollowedCalls, follow_calls
 from shard.placement.measure import ShardLoad
 from shard.placement.names import address_of, is_users_name, name_of, shard_of, users_of
 from shard.placement.prices import Limits
@@ -83,6 +84,8 @@ class Graph:
     reports: Mapping[int, ShardLoad]
     everywhere: Collection[bytes]
     """The addresses of the contracts that exist on every shard."""
+    followed: list[FollowedCalls]
+    """The calls that pass through those contracts."""
     gas: dict[bytes, int] = field(default_factory=dict)
     """Gas used per epoch, by contract."""
     slots: dict[bytes, int] = field(default_factory=dict)
@@ -101,8 +104,8 @@ class Graph:
 
 
 def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everywhere: Collection[bytes] = ()) -> Graph:
-    """Merge the shards' load reports into one graph of contracts. Leave out the contracts that exist on every shard."""
-    graph = Graph(shards, loads, everywhere)
+    """Merge the shards' load reports into one graph of contracts. A contract on every shard is replaced by the calls through it."""
+    graph = Graph(shards, loads, everywhere, follow_calls(loads, everywhere))
     graph.loads = [round(gas_of(loads[shard].totals)) if shard in loads else 0 for shard in range(shards)]
     graph.transactions = round(sum(load.totals.transactions for load in loads.values()))
     graph.room = ROOM * limits.gas * max((load.totals.blocks for load in loads.values()), default=0)
@@ -122,6 +125,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
         for edge in load.edges
         if edge.calls + edge.changes >= EDGE_COUNT_MIN and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere
     ]
+    edges += [(limits.price_of_calls(one.calls, one.gas), one.caller, one.callee) for one in graph.followed if one.calls >= EDGE_COUNT_MIN]
     for price, a, b in sorted(edges, reverse=True)[:EDGES_MAX] + sorted(people, reverse=True)[:EDGES_MAX]:
         graph.join(a, b, price)
         for name in (a, b):

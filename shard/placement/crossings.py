@@ -2,12 +2,14 @@
 
 A transaction stays on one shard only if all names of its route share that shard. If it sent a message, the same must hold for the route of
 that message's delivery. Reports do not say which delivery belongs to which transaction, so the mean of the contract's deliveries is used.
+A contract that is on all shards runs wherever its caller does, so only the contracts behind it decide.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from shard.placement.measure import ShardLoad
 from shard.placement.names import address_of, shard_of
@@ -16,8 +18,18 @@ from shard.placement.routes import Route, arrival_of
 HOPS_MAX = 8
 """Number of consecutive messages that a prediction follows. It also ends the cycles of contracts that call each other."""
 
-_Receivers = list[bytes] | None
-"""The contracts to which a route sent messages, if the placement makes all those calls local. None if the route crosses."""
+
+class _Needs(NamedTuple):
+    """The conditions under which a route needs no message, for one placement of contracts."""
+
+    shard: int
+    """The shard on which the route was measured."""
+    crosses: bool
+    """Whether the route needs a message in any case."""
+    home: int | None
+    """The shard of the route's contracts and users, or None if it has only contracts that are on all shards."""
+    receivers: list[bytes]
+    """The contracts to which the route sent messages. Their deliveries must be able to run on the same shard."""
 
 
 def predict_crossing(loads: Mapping[int, ShardLoad], places: Mapping[bytes, int], everywhere: Collection[bytes] = ()) -> float:
@@ -53,42 +65,55 @@ class _Placement:
     def __init__(self, routes: Mapping[int, Sequence[Route]], places: Mapping[bytes, int], everywhere: Collection[bytes]) -> None:
         self._places = places
         self._everywhere = everywhere
-        self._deliveries: dict[tuple[int, bytes], list[tuple[float, _Receivers]]] = defaultdict(list)
-        self._shares: dict[tuple[int, int], dict[bytes, float]] = defaultdict(dict)
-        """The results of `_delivered_share`, by source shard and hops, and then by contract."""
+        self._deliveries: dict[bytes, list[tuple[float, _Needs]]] = defaultdict(list)
+        """The routes of deliveries with their counts, by `Route.arrival`."""
+        self._shares: dict[tuple[bytes, int | None, bool, int], float] = {}
+        """The results of `_delivered_share`, by its arguments."""
         for shard, reported in routes.items():
             for route in reported:
-                if route.arrival and route.count:
-                    self._deliveries[shard, route.arrival].append((route.count, self._receivers(shard, route)))
+                if route.arrival and route.count and shard_of(route.arrival[1:]) == shard:
+                    self._deliveries[route.arrival].append((route.count, self._needs(shard, route)))
 
     def local_share(self, shard: int, route: Route) -> float:
         """Return the share of a route's transactions that would need no message. The route was measured on `shard`."""
-        return self._share(shard, self._receivers(shard, route), HOPS_MAX)
+        needs = self._needs(shard, route)
+        # Users have no reason to leave their shard for a contract that is on all shards.
+        is_staying = route.entry in self._everywhere or needs.home is None
+        return self._share(needs, shard if is_staying else None, None, HOPS_MAX)
 
-    def _receivers(self, shard: int, route: Route) -> _Receivers:
+    def _needs(self, shard: int, route: Route) -> _Needs:
         members = route.members
-        remote = [name for name in members if shard_of(name) != shard]
-        # A message to a contract that every shard has, such as a token's transfer, is meant to reach another shard.
-        if route.always_crosses or any(address_of(name) in self._everywhere for name in remote):
-            return None
         places = {self._places.get(name, shard_of(name)) for name in members if address_of(name) not in self._everywhere}
-        return remote if len(places) <= 1 else None
+        receivers = [name for name in members if shard_of(name) != shard]
+        return _Needs(shard, route.always_crosses or len(places) > 1, min(places, default=None), receivers)
 
-    def _share(self, shard: int, receivers: _Receivers, hops: int) -> float:
-        if receivers is None:
+    def _share(self, needs: _Needs, home: int | None, source: int | None, hops: int) -> float:
+        """Return the share of a route's runs that would need no message.
+
+        `home` is the shard on which they must run, if their caller decides that. For deliveries, `source` is the shard that sent them.
+        """
+        if home is None:
+            home = needs.home
+        if needs.crosses or needs.home not in (None, home):
             return 0.0
-        known = self._shares[shard, hops - 1]
         share = 1.0
-        for name in receivers if hops else ():
-            if name not in known:
-                known[name] = self._delivered_share(shard, name, hops - 1)
-            share *= known[name]
+        for name in needs.receivers if hops else ():
+            is_reply = shard_of(name) == source and needs.home is not None
+            key = arrival_of(needs.shard, name), home, is_reply, hops - 1
+            if key not in self._shares:
+                self._shares[key] = self._delivered_share(*key)
+            share *= self._shares[key]
         return share
 
-    def _delivered_share(self, source: int, contract: bytes, hops: int) -> float:
-        """Return the share of the calls from shard `source` to a contract that would need no further message."""
-        shard = shard_of(contract)
-        routes = self._deliveries.get((shard, arrival_of(source, contract)))
+    def _delivered_share(self, arrival: bytes, home: int | None, is_reply: bool, hops: int) -> float:
+        """Return the share of the calls with this `Route.arrival` that could run on shard `home`, with no further message."""
+        is_shared = address_of(arrival[1:]) in self._everywhere
+        # A message that reaches only contracts on all shards, such as a token's transfer, is meant to cross, unless it is a reply.
+        routes = self._deliveries.get(arrival)
         if not routes:
-            return 1.0
-        return sum(count * self._share(shard, receivers, hops) for count, receivers in routes) / sum(count for count, _ in routes)
+            return 0.0 if is_shared and not is_reply else 1.0
+        local = 0.0
+        for count, needs in routes:
+            if is_reply or needs.home is not None or needs.receivers:
+                local += count * self._share(needs, home, arrival[0], hops)
+        return local / sum(count for count, _ in routes)

@@ -11,7 +11,8 @@ from heapq import nlargest
 import msgspec
 
 from primitives.receipts import CALL_KINDS
-from shard.placement.names import NAME_BYTES, address_of, is_system_address, name_of, shard_of, users_of
+from shard.placement.names import ADDRESS_BYTES, NAME_BYTES, address_of, is_system_address, name_of, shard_of, users_of
+from shard.placement.paths import PathCounter, Paths, are_paths_well_formed
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Run
 from shard.placement.routes import ROUTE_NAMES_MAX, ROUTES_MAX, Route, RouteCounter
@@ -113,6 +114,8 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     """Height of the first block that this load report includes, or 0 if it includes none."""
     routes: tuple[Route, ...] = ()
     """The number of transactions that use each set of contracts."""
+    paths: Paths = Paths()
+    """The chains of calls that lead to each contract. Empty in the report of a peer with release 0.10.0 or older."""
 
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
@@ -130,11 +133,12 @@ def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     counts += [route.count for route in routes]
     return (
         load.shard == shard
-        and all(len(route.arrival) in (0, 1 + NAME_BYTES) for route in routes)
+        and all(len(route.arrival) in (0, 1 + NAME_BYTES) and len(route.entry) in (0, ADDRESS_BYTES) for route in routes)
         and all(len(route.names) % NAME_BYTES == 0 and len(route.names) <= ROUTE_NAMES_MAX * NAME_BYTES for route in routes)
         and all(len(name) == NAME_BYTES and shard_of(name) < shards for name in names)
         and all(len(one.address) == NAME_BYTES - 1 for one in load.contracts)
         and all(0 <= count < COUNT_END for count in counts)
+        and are_paths_well_formed(load.paths, shards, COUNT_END)
     )
 
 
@@ -161,10 +165,11 @@ class LoadMeter:
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
         self._routes = RouteCounter(shard)
+        self._paths = PathCounter(shard)
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self._came: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self.dropped = 0
-        """Number of contracts, contract pairs, routes and users evicted from the load statistics for lack of space."""
+        """Number of contracts, contract pairs, routes, call paths and users evicted from the load statistics for lack of space."""
 
     def see(self, height: int, block: BlockLoad) -> None:
         """Add a finalized block to the load statistics."""
@@ -223,6 +228,7 @@ class LoadMeter:
         for (a, b), value in pairs.items():
             self._join(names[a], names[b], value)
         self.dropped += self._routes.add(block, names, previous)
+        self.dropped += self._paths.add(block)
 
     def _add_messages(self, run: Run, names: list[bytes], timestamp: int) -> None:
         for destination, nonce, kind, sender, to, gas_limit in run.sent:
@@ -252,6 +258,7 @@ class LoadMeter:
         share = (KEEP_TENTHS / 10) ** min(epochs, 64)
         self._epochs_before = (self._epochs_before + 1) * share
         self._routes.decay(share)
+        self._paths.decay(share)
         for field in Totals.__struct_fields__:
             setattr(self.totals, field, getattr(self.totals, field) * share)
         for table in (self._contracts, self._edges):
@@ -293,6 +300,7 @@ class LoadMeter:
             came=tuple(self._came),
             first=self.first,
             routes=self._routes.report(epochs),
+            paths=self._paths.report(epochs),
         )
 
     def _price(self, value: int) -> float:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+ADDRESS_BYTES = 20
 NAME_BYTES = 21
 _EVERYWHERE = bytes(18)
 """Address prefix of the precompiles and system contracts, which exist on every shard."""
@@ -25,6 +26,11 @@ def shard_of(name: bytes) -> int:
 def address_of(name: bytes) -> bytes:
     """Return the address from a contract's key in the load statistics. The key is one shard byte followed by the address."""
     return name[1:]
+
+
+def split_addresses(joined: bytes) -> list[bytes]:
+    """Return the addresses that `joined` concatenates."""
+    return [joined[at : at + ADDRESS_BYTES] for at in range(0, len(joined), ADDRESS_BYTES)]
 
 
 def is_users_name(name: bytes) -> bool:

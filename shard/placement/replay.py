@@ -9,7 +9,7 @@ whenever a user calls a contract on another shard. All other load stays as recor
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from primitives.receipts import CALL_KINDS
@@ -155,7 +155,8 @@ class _Ledger:
 def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
     """Estimate the recorded transactions' gas if each contract were on the shard that `places` assigns to it.
 
-    `everywhere` holds the addresses of contracts that exist on every shard. A call to one crosses only if it was a message.
+    `everywhere` holds the addresses of contracts that exist on every shard. A local call to one stays local, and a message to one goes
+    to the shard of the contract that it then called.
     """
     ledger = _Ledger(recorded)
     transfer = CrossingGas.of(limits.rules)
@@ -167,7 +168,8 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
         is_split = False
         # A transaction that always crosses has kept its recorded rebate.
         rebate = 0 if always_crosses else rebate_of(limits.rules)
-        entry = _place(first, places)
+        located = _with_shared(calls, shard, places, everywhere)
+        entry = _place(first, located)
         # Users who called through a message keep doing so. The others send coins ahead.
         home = shard if shard_of(first) != shard else entry
         source = user_shards.pop(person, shard)
@@ -178,9 +180,9 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
             ledger.gas[source] += transfer.sending
             ledger.credits[home] += transfer.credit
         for caller, called, count, gas in calls:
-            here = home if caller == USER else _place(caller, places)
+            here = home if caller == USER else _place(caller, located)
             was_local = shard_of(called) == (shard if caller == USER else shard_of(caller))
-            there = here if was_local and address_of(called) in everywhere else _place(called, places)
+            there = here if was_local and address_of(called) in everywhere else _place(called, located)
             if here == there:
                 ledger.gas[there] += gas
                 continue
@@ -197,6 +199,33 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
     fullest = tuple([ledger.fullest(shard, recorded.blocks[shard], limits) for shard in shards])
     needed = max((one.share * max(1, blocks) for one, blocks in zip(fullest, recorded.blocks, strict=True)), default=0.0)
     return Outcome(tuple([ledger.total(shard) for shard in shards]), fullest, recorded.total, crossing, split, needed)
+
+
+def _with_shared(calls: Sequence[Call], shard: int, places: Places, everywhere: frozenset[bytes]) -> Places:
+    """Return `places`, with the shards on which the contracts from `everywhere` would run in one transaction that was sent to `shard`."""
+    if not any(address_of(caller) in everywhere for caller, _, _, _ in calls):
+        return places
+    callees: dict[bytes, list[bytes]] = {}
+    roots = []
+    for caller, called, _, _ in calls:
+        if caller != USER and shard_of(caller) == shard_of(called):
+            callees.setdefault(caller, []).append(called)
+        else:
+            roots.append(called)
+    located = {name: _place(name, places) for _, name, _, _ in calls if address_of(name) not in everywhere}
+    for root in roots:
+        # Outer calls come first, because the list grows while it is read.
+        reached = [root]
+        parents = {root: root}
+        for caller in reached:
+            fresh = [called for called in dict.fromkeys(callees.get(caller, ())) if called not in parents]
+            parents.update(dict.fromkeys(fresh, caller))
+            reached += fresh
+        ends = [located[name] for name in reached if address_of(name) not in everywhere]
+        located.setdefault(root, ends[0] if ends and shard_of(root) != shard else shard_of(root))
+        for name in reached:
+            located.setdefault(name, located[parents[name]])
+    return located
 
 
 def _place(name: bytes, places: Places) -> int:

@@ -23,7 +23,7 @@ _COUNT_MIN = 0.001
 """A route is dropped once its count has decayed below this."""
 _GOLDEN_RATIO = 0.6180339887
 
-_Key = tuple[bytes, bytes, bool]
+_Key = tuple[bytes, bytes, bool, bytes]
 """The fields of a `Route` without its count."""
 
 
@@ -37,6 +37,8 @@ class Route(msgspec.Struct, frozen=True, array_like=True):
     always_crosses: bool
     """Whether no move can avoid the message, as for a transfer of coins."""
     count: float
+    entry: bytes = b""
+    """The address of the contract that users called, if that contract called others."""
 
     @property
     def members(self) -> list[bytes]:
@@ -64,16 +66,18 @@ class RouteCounter:
         `names` are those of the block's addresses. For each run, `previous` has the contract that its user called last, if any.
         """
         found = Counter[_Key]()
-        plain: dict[tuple[int, bytes | None], _Key] = {}
+        # Most runs of a block repeat a few routes, so the key of each is computed only once.
+        keys: dict[object, _Key] = {}
         deployments = set(block.deployments)
         for index, (run, before) in enumerate(zip(block.runs, previous, strict=True)):
             if index in deployments:  # A move does not repeat the deployment.
-                key = b"", b"", bool(run.sent)
-            elif run.calls or run.sent or run.came:
-                key = self._key(run, names, before)
+                key = b"", b"", bool(run.sent), b""
+            elif run.came and is_system_address(block.addresses[run.sender]):  # A callback disappears together with its message.
+                continue
             else:
-                call = run.contract, before
-                key = plain.get(call) or plain.setdefault(call, self._key(run, names, before))
+                sent = run.sent and tuple([(message[0], message[2], message[3] == message[4], message[4]) for message in run.sent])
+                call = run.contract, before, run.calls, sent, run.came and run.came[:1]
+                key = keys.get(call) or keys.setdefault(call, self._key(run, names, before))
             found[key] += 1
         # The recorded transactions also stand for those that did not fit into the block's record.
         weight = 1 + block.left_out / max(1, sum(count for key, count in found.items() if not key[0]))
@@ -89,7 +93,7 @@ class RouteCounter:
 
     def report(self, epochs: float) -> tuple[Route, ...]:
         """Return the routes, with their counts divided by `epochs`."""
-        return tuple([Route(*key, count / epochs) for key, count in self._counts.items()])
+        return tuple([Route(*key[:3], count / epochs, key[3]) for key, count in self._counts.items()])
 
     def _key(self, run: Run, names: Sequence[bytes], before: bytes | None) -> _Key:
         shard = self._shard
@@ -102,14 +106,17 @@ class RouteCounter:
         if source is None:
             # The user's coins are where the previous transaction ran.
             used.add(before if before is not None and shard_of(before) == shard else users_of(shard))
+        twins = {destination for destination, _, kind, sender, to, _ in run.sent if kind in CALL_KINDS and sender == to}
         for destination, _, kind, _, to, _ in run.sent:
             if kind in CALL_KINDS and destination != shard:
                 used.add(name_of(destination, address_of(names[to])))
-            elif destination != source:  # A delivery's refund or result disappears together with its message.
-                return arrival, b"", True
+            # A delivery's refund or result disappears together with its message, and so do coins that accompany a call between twins.
+            elif destination != source and destination not in twins:
+                return arrival, b"", True, b""
         if len(used) > ROUTE_NAMES_MAX and any(shard_of(name) != shard for name in used):
-            return arrival, b"", True
-        return arrival, b"".join(sorted(used)[:ROUTE_NAMES_MAX]), False
+            return arrival, b"", True, b""
+        called = address_of(entry) if source is None and (run.calls or run.sent) else b""
+        return arrival, b"".join(sorted(used)[:ROUTE_NAMES_MAX]), False, called
 
     def _sample(self, counts: Mapping[_Key, float]) -> dict[_Key, float]:
         """Return the frequent routes, and a systematic sample of the others that stands for all of their transactions."""

@@ -13,6 +13,8 @@ COMPARISONS = frozenset({0x03, 0x10, 0x11, 0x14, 0x18})
 """Comparison opcodes (SUB, LT, GT, EQ, XOR). Code that compares a function selector is dispatching on it, not calling that function."""
 OWNER = bytes.fromhex("8da5cb5b")
 """Selector of `owner()`."""
+MAY_MOVE = bytes.fromhex("aedbac5c")
+"""Selector of `mayMove(uint32,address)`."""
 
 
 def steps(code: bytes) -> Iterator[tuple[int, bytes]]:
@@ -46,6 +48,6 @@ def warnings_of(code: bytes, chain_id: int, sends_messages: bool) -> list[str]:
     return found
 
 
-def has_owner(code: bytes) -> bool:
-    """Return whether the bytecode appears to have an `owner()` function."""
-    return any(word == OWNER for _, word in steps(code))
+def has_function(code: bytes, selector: bytes) -> bool:
+    """Return whether the bytecode appears to have the function with this selector."""
+    return any(word == selector for _, word in steps(code))

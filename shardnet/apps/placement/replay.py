@@ -131,7 +131,7 @@ def _address_indices(run: Run) -> Iterator[int]:
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:
-    """Return the addresses of frequently called contracts that are deployed, with identical code, on every shard."""
+    """Return the addresses of frequently called contracts that are on every shard. Their code may differ in immutables, but not in size."""
     called: dict[bytes, int] = {}
     for _, _, calls, _ in recorded.transactions:
         for _, contract, count, _ in calls:
@@ -141,6 +141,5 @@ def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[by
     if not requests or shards == 1:
         return frozenset()
     codes = [client.batch(requests, f"/shard/{shard}") for shard in range(shards)]
-    return frozenset(
-        address for address, found in zip(busiest, zip(*codes, strict=True), strict=True) if len(set(found)) == 1 and found[0] != "0x"
-    )
+    sizes = [{len(code) for code in found} for found in zip(*codes, strict=True)]
+    return frozenset(address for address, found in zip(busiest, sizes, strict=True) if len(found) == 1 and found != {len("0x")})

@@ -58,8 +58,10 @@ def show(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     click.echo("\n".join(_load_table(parse("shard_getLoad", load, NetworkLoad))))
     pairs = parse("shard_getAffinity", affinity, list[ContractPair])
     apart = [pair for pair in pairs if pair.calls and len({end.shard for end in pair.contracts}) > 1]
+    # A step through a contract on all shards is shown only if no call has a contract at its end that could be placed better.
+    placeable = [pair for pair in apart if not any(end.everywhere for end in pair.contracts)]
     if apart:
-        click.echo(_pair(apart[0]))
+        click.echo(_pair((placeable or apart)[0]))
 
 
 def _load_table(network: NetworkLoad) -> list[str]:
@@ -85,6 +87,7 @@ def _load_table(network: NetworkLoad) -> list[str]:
 
 def _pair(pair: ContractPair) -> str:
     ends = "".join(f"\n  {end.address or 'users'} on shard {end.shard}" for end in pair.contracts)
+    ends += "".join(f"\n  through {address}, which is on all shards" for address in pair.through or ())
     delay = "" if pair.milliseconds is None else f", {pair.milliseconds / 1000:.1f} s per call"
     return f"most expensive pair: {counted(pair.calls, 'calls')} per epoch, {pair.gas / 10**6:,.1f} M gas{delay}{ends}"
 
@@ -113,10 +116,19 @@ def _advice(place: int, move: SuggestedMove) -> list[str]:
     first, *others = move.contracts
     crossing = " to ".join(percent(one.crossing, one.transactions) for one in (move.before, move.after))
     loads = " to ".join("/".join(f"{share:.0f}" for share in shares(one.gas)) for one in (move.before, move.after))
+    if first.obstacle:
+        title = f"Deploy {first.address} on shard {move.target} instead of shard {first.shard}."
+    else:
+        title = f"Move {first.address} from shard {first.shard} to shard {move.target}."
+    obstacles = [f"   {short(one.address)} cannot move. {printable(one.obstacle)}" for one in move.contracts if one.obstacle]
+    if obstacles:
+        obstacles.append("   A new deployment starts without the old storage and balances.")
+    else:
+        title += f" Pays for itself in {counted(move.epochs, 'epochs')}."
     return [
-        f"#{place} Move {first.address} from shard {first.shard} to shard {move.target}."
-        f" Pays for itself in {counted(move.epochs, 'epochs')}.",
-        *(f"   With it moves {one.address}." for one in others),
+        f"#{place} {title}",
+        *(f"   Deploy {one.address} on shard {move.target} too." if one.obstacle else f"   With it moves {one.address}." for one in others),
+        *obstacles,
         f"   Crossing: {crossing}. Load: {loads} %.",
         *(f"   Warning for {short(one.contract)}: {printable(one.message)}" for one in move.warnings),
     ]
@@ -222,6 +234,10 @@ def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, 
         listing = client.place.command("placement advise")
         raise click.BadParameter(f"there is no advice number {advice}: {listing} lists only {len(advised)}", param_hint="'NUMBER'")
     move = advised[advice - 1]
+    for contract in move.contracts:
+        if contract.obstacle:
+            reason = printable(contract.obstacle).removesuffix(".")
+            raise UserError(f"{contract.address} cannot move ({reason[:1].lower()}{reason[1:]}): deploy it again on shard {move.target}")
     return [contract.address for contract in move.contracts], int(move.target)
 
 

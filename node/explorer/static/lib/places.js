@@ -25,7 +25,8 @@ export function placementDiagram(loads, pairs, moved, width) {
     positions.set(keyOf(end), { end, shard, row: occupied });
     return true;
   };
-  for (const pair of pairs) if (pair.contracts.map(assign).every(Boolean)) lines.push(pair);
+  // A pair may have no calls, if users only switch between its contracts.
+  for (const pair of pairs) if (pair.contracts.map(assign).every(Boolean) && (int(pair.calls) || int(pair.gas))) lines.push(pair);
   const rows = Math.max(3, ...[...positions.values()].map((one) => one.row + 1));
   const height = TOP + rows * ROW + FOOT;
   const at = ({ shard, row }) => [left + shard * (column + GAP) + column * (row % 2 ? 0.68 : 0.32), TOP + (row + 0.45) * ROW];
@@ -52,9 +53,10 @@ function drawLine(pair, positions, at, most) {
   const [from, to] = pair.contracts.map((end) => positions.get(keyOf(end)));
   const [[ax, ay], [bx, by]] = [at(from), at(to)];
   const bend = from.shard === to.shard ? (ax + bx) / 2 + 14 : (ax + bx) / 2;
+  const through = pair.through ? `, through ${pair.through.map((address) => nameOf({ address })).join(" and ")}` : "";
   return s("path", { d: `M${ax} ${ay}Q${bend} ${(ay + by) / 2 - (from.shard === to.shard ? 0 : 18)} ${bx} ${by}`, class: from.shard === to.shard ? "places-line" : "places-line apart",
     "stroke-width": (LINE_MIN + LINE_MORE * Math.sqrt(int(pair.gas) / most)).toFixed(1) },
-  s("title", null, `${pair.contracts.map(nameOf).join(" and ")}: ${counted(int(pair.calls), "calls")} per epoch`));
+  s("title", null, `${pair.contracts.map(nameOf).join(" and ")}: ${counted(int(pair.calls), "calls")} per epoch${through}`));
 }
 
 function drawContract({ end, shard }, [x, y], isMoved) {

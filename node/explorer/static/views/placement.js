@@ -40,7 +40,7 @@ export async function placementView(app) {
   const loadPanel = guarded(paced(EVERY_MS, async () => {
     const [{ shards }, pairs] = await Promise.all(["shard_getLoad", "shard_getAffinity"].map((method) => rpc.shard(0, method)));
     const sum = (name) => shards.reduce((total, { load }) => total + (load ? int(load[name]) : 0), 0);
-    // A contract that exists on every shard does not tie others to one shard.
+    // A contract that exists on every shard does not tie others to one shard. The calls through it have pairs of their own.
     const bound = pairs.filter((pair) => !pair.contracts.some((end) => end.everywhere));
     found = { loads: shards, pairs: bound.slice(0, PAIRS_SHOWN), now: percent(sum("crossing"), sum("transactions")) };
     draw();
@@ -72,11 +72,13 @@ function list({ moves, unknown }, chosen, choose) {
   if (!moves.length) return [empty("No contract would benefit from moving to another shard."), ...silent];
   return [...moves.map((move, place) => {
     const more = move.contracts.length - 1, isChosen = place === chosen;
+    const stuck = move.contracts.filter((one) => one.obstacle), isDeployed = Boolean(move.contracts[0].obstacle);
     return h("button", { type: "button", class: "places-move", id: `move-${place}`, "aria-pressed": String(isChosen), on: { click: () => choose(place) } },
-      h("strong", null, "Move ", h("span", { class: "mono" }, short(move.contracts[0].address, 6, 4)), more > 0 && ` and ${more} more`, " to ", chainName(int(move.target), false)),
+      h("strong", null, isDeployed ? "Deploy " : "Move ", h("span", { class: "mono" }, short(move.contracts[0].address, 6, 4)), more > 0 && ` and ${more} more`, isDeployed ? " on " : " to ", chainName(int(move.target), false)),
       figures("Cross-shard", crossing(move.before), crossing(move.after)),
       figures("Load", shares(move.before), shares(move.after)),
-      h("span", { class: "quiet" }, `Pays for itself in ${count(int(move.epochs))} epoch${int(move.epochs) > 1 ? "s" : ""}`),
+      stuck.map((one) => h("span", { class: "places-warning" }, `${short(one.address, 6, 4)} cannot move, so deploy it again. ${one.obstacle}`)),
+      !stuck.length && h("span", { class: "quiet" }, `Pays for itself in ${count(int(move.epochs))} epoch${int(move.epochs) > 1 ? "s" : ""}`),
       isChosen && move.warnings.map((one) => h("span", { class: "places-warning" }, `${short(one.contract, 6, 4)}: ${one.message}`)));
   }), ...silent, h("p", { class: "quiet" }, "Contracts never move automatically. A contract's owner can move it with shardnet placement apply.")];
 }

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from heapq import nlargest
+
 import trio
 from msgspec import UNSET
 
@@ -10,6 +12,7 @@ from node.rpc.context import Context
 from node.rpc.contracts import Home, count_created, find_home
 from node.rpc.declarations import network_method, shard_method
 from node.rpc.errors import RpcError, invalid_params
+from node.rpc.moving import find_obstacle
 from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
 from node.rpc.shard_reads import on_each_shard
@@ -31,6 +34,7 @@ from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of
 from shard.placement.choice import Dependency, choose
 from shard.placement.figures import fullest, gas_of, latencies
+from shard.placement.following import follow_calls
 from shard.placement.measure import Edge, ShardLoad
 from shard.placement.names import address_of, is_users_name, shard_of
 from shard.placement.prices import Limits
@@ -98,14 +102,20 @@ async def get_affinity(context: Context, arguments: list[object]) -> list[Contra
     limits = _limits(context)
     delays = latencies(loads)
 
+    shared = await shared_contracts(context, loads)
+
     def price(edge: Edge) -> float:
         apart = shard_of(edge.a) != shard_of(edge.b)
         return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * limits.switch_gas
 
-    edges = [edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))]
+    def work() -> list[tuple[Edge, tuple[bytes, ...]]]:
+        pairs = [(Edge(one.caller, one.callee, one.calls, one.gas, 0), one.through) for one in follow_calls(loads, shared)]
+        pairs += [(edge, ()) for load in loads.values() for edge in load.edges]
+        pairs = [(edge, through) for edge, through in pairs if wanted in (None, address_of(edge.a), address_of(edge.b))]
+        return nlargest(AFFINITY_MAX, pairs, key=lambda pair: price(pair[0]))
+
     found: list[ContractPair] = []
-    shared = await shared_contracts(context, loads)
-    for edge in sorted(edges, key=price, reverse=True)[:AFFINITY_MAX]:
+    for edge, through in await trio.to_thread.run_sync(work):
         ends = shard_of(edge.a), shard_of(edge.b)
         delay = 0.0 if ends[0] == ends[1] else delays.get(ends, delays.get(ends[::-1]))
         found.append(
@@ -115,6 +125,7 @@ async def get_affinity(context: Context, arguments: list[object]) -> list[Contra
                 gas=Quantity(edge.gas),
                 changes=Quantity(edge.changes),
                 milliseconds=None if delay is None else _rounded(1000 * delay),
+                through=[data(address) for address in through] or UNSET,
             )
         )
     return found
@@ -125,9 +136,13 @@ def _estimate(state: State) -> PlacementEstimate:
     return PlacementEstimate(transactions=Quantity(state.transactions), crossing=Quantity(state.crossing), gas=gas)
 
 
-def _suggestion(move: Move, warnings: list[MoveWarning]) -> SuggestedMove:
+async def _suggestion(context: Context, move: Move, warnings: list[MoveWarning]) -> SuggestedMove:
+    contracts = []
+    for name in move.contracts:
+        obstacle = await find_obstacle(context, address_of(name), shard_of(name), move.target)
+        contracts.append(PlacedContract(Quantity(shard_of(name)), data(address_of(name)), obstacle or UNSET))
     return SuggestedMove(
-        contracts=[PlacedContract(Quantity(shard_of(name)), data(address_of(name))) for name in move.contracts],
+        contracts=contracts,
         target=Quantity(move.target),
         cost=Quantity(move.cost),
         saving=Quantity(move.saving),
@@ -145,15 +160,12 @@ async def advise_placement(context: Context, arguments: list[object]) -> Placeme
     loads = await read_loads(context)
     shared = await shared_contracts(context, loads)
     limits = _limits(context)
-
-    def work() -> list[Move]:
-        return advise(graph_of(loads, parameters.shard_count, limits, shared))
-
+    graph = await trio.to_thread.run_sync(graph_of, loads, parameters.shard_count, limits, shared)
     # A contract's counts remain for some epochs after it has left.
-    moves = [move for move in await trio.to_thread.run_sync(work) if not await has_left(context, move)]
+    moves = [move for move in await trio.to_thread.run_sync(advise, graph) if not await has_left(context, move)]
     return PlacementAdvice(
         unknown=[Quantity(number) for number, _ in context.hosted() if number not in loads],
-        moves=[_suggestion(move, await warnings_for(context, move, loads)) for move in moves],
+        moves=[await _suggestion(context, move, await warnings_for(context, move, loads, graph.followed)) for move in moves],
     )
 
 

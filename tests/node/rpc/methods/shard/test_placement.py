@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from node.backend.values import BlockRef
-from node.executors.requests.calls import Call
+from node.executors.requests.calls import Call, Creator
 from node.executors.requests.reads import Code, TransactionAt
 from node.rpc.errors import METHOD_NOT_FOUND, RpcError
 from node.rpc.transport.app import RpcRouter
@@ -18,12 +18,15 @@ from primitives.errors import InvalidQuery, QueryReason
 from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from primitives.rules import BLOCK_RULES
+from shard.contracts import DEPLOYER_ADDRESS
 from shard.moving.stubs import MOVED, MOVING, encode_stub
 from shard.placement.measure import ContractLoad, Edge, LoadMeter, ShardLoad, Totals
 from shard.placement.names import name_of
+from shard.placement.paths import USERS, CallPath, Paths
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Gas, RecordedPage, Run
 from shard.placement.routes import Route
+from shard.placement.warnings import MAY_MOVE
 from shard.views import CallOutcome
 from shardnet.apps.placement.replay import _read
 from tests.node.rpc.fake import CONTRACT, Client
@@ -105,12 +108,53 @@ async def test_get_affinity_lists_contract_pairs_with_cross_shard_calls(client):
 
 
 async def test_placement_advice_moves_a_called_contract_to_its_callers_shard(client):
+    client.node.shards[0].answers[Code] = AsyncMock(return_value=b"")
+    client.node.shards[1].answers[Call] = AsyncMock(return_value=CallOutcome(True, bytes(12) + ROUTER, 0, ""))
     advice = await client.result("shard_advisePlacement")
     assert advice["unknown"] == []
     (move,) = advice["moves"]
     assert (move["contracts"], move["target"]) == ([{"shard": "0x1", "address": "0x" + CONTRACT.hex()}], "0x0")
     assert (move["before"]["crossing"], move["after"]["crossing"]) == (hex(40), hex(10))
     assert move["cost"] == hex(40 * 24_200)
+
+
+@pytest.mark.parametrize(
+    ("there", "code", "creators", "owner", "obstacle"),
+    [
+        (b"\0", b"\0", {}, ROUTER, "Another contract has its address on shard 0."),
+        (encode_stub(MOVED, 1), b"\0", {}, ROUTER, None),
+        (b"", b"\0", {CONTRACT: ROUTER, ROUTER: DEPLOYER_ADDRESS}, ROUTER, "The deterministic deployer created it"),
+        (b"", b"\0", {}, None, "neither an owner nor a mayMove()"),
+        (b"", b"\x63" + MAY_MOVE, {}, None, None),
+    ],
+    ids=["address taken", "returning", "factory of the deployer", "no owner", "mayMove"],
+)
+async def test_placement_advice_says_why_a_contract_cannot_move(client, there, code, creators, owner, obstacle):
+    async def creator(request):
+        return (bytes(32), creators[request.address]) if request.address in creators else None
+
+    outcome = CallOutcome(False, b"", 0, "") if owner is None else CallOutcome(True, bytes(12) + owner, 0, "")
+    client.node.shards[0].answers[Code] = AsyncMock(return_value=there)
+    client.node.shards[1].answers |= {Code: AsyncMock(return_value=code), Creator: creator, Call: AsyncMock(return_value=outcome)}
+    (move,) = (await client.result("shard_advisePlacement"))["moves"]
+    (contract,) = move["contracts"]
+    assert obstacle in contract["obstacle"] if obstacle else "obstacle" not in contract
+
+
+@pytest.mark.parametrize(("there", "is_shared"), [("0x6002", True), ("0x600200", False), ("0x", False), ("0xzz", False)])
+async def test_node_with_one_shard_asks_a_peer_whether_a_caller_is_on_all_shards(client, there, is_shared):
+    class CodePeer(Peer):
+        async def call(self, shard, name, calls, **options):
+            return [msgspec.Raw(json.dumps(there).encode()) if name == "eth_getCode" else told(shard=1, edges=())]
+
+    edge = Edge(name_of(0, CONTRACT), name_of(0, ROUTER), 9, 900, 0)
+    paths = Paths((CallPath(USERS, CONTRACT + ROUTER, 9, 900),))
+    client.node.shards[0].load = msgspec.structs.replace(BUSY, edges=(edge,), paths=paths)
+    client.node.shards[0].answers[Code] = AsyncMock(return_value=bytes.fromhex("6001"))
+    client.node.shards[1] = None
+    client.app = RpcRouter(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=CodePeer(None))
+    through = [pair["through"] for pair in await client.result("shard_getAffinity") if "through" in pair]
+    assert through == ([["0x" + CONTRACT.hex()]] if is_shared else [])
 
 
 @pytest.mark.parametrize("error", [MOVING, MOVED])
