@@ -9,7 +9,7 @@ which depends only on the channel and the nonce. Their samples therefore share m
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from heapq import nlargest, nsmallest
 from typing import Generic, NamedTuple, TypeVar
@@ -40,7 +40,7 @@ _GOLDEN_RATIO = 0.6180339887
 
 Message = TypeVar("Message")
 _Indices = tuple[int, ...]
-"""A path as indices into `BlockLoad.addresses`."""
+"""Contracts, as indices into `BlockLoad.addresses`."""
 
 
 class CallPath(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -146,7 +146,7 @@ class PathCounter:
     def add(self, block: BlockLoad) -> int:
         """Count a block's runs, and return the number of paths that were dropped for lack of space."""
         # Most runs of a block repeat a few call trees, so each tree is walked only once.
-        trees = Counter[tuple[int, int, tuple[CallStep, ...]]]()
+        trees = defaultdict[tuple[int, int, _Indices, _Indices], list[tuple[int, ...]]](list)
         received = Counter[tuple[int, int]]()
         received_gas = Counter[tuple[int, int]]()
         deployments = set(block.deployments)
@@ -155,7 +155,8 @@ class PathCounter:
                 continue
             source = _source_of(run, block.addresses)
             if run.calls:
-                trees[source, run.contract, run.calls] += 1
+                callers, callees, _, gas = zip(*run.calls, strict=True)
+                trees[source, run.contract, callers, callees].append(gas)
             if run.sent:
                 self._sample_departures(run, source, block.addresses)
             if run.came is not None and source >= 0:
@@ -164,11 +165,13 @@ class PathCounter:
                 self._sample_arrival(run, run.came, block.addresses)
         for (source, contract), count in received.items():
             self._count((source, block.addresses[contract]), count, received_gas[source, contract])
-        for (source, contract, calls), count in trees.items():
+        for (source, contract, callers, callees), runs in trees.items():
             # The calls that Mover or Staking make do not depend on where a contract is.
             if not is_system_address(block.addresses[contract]):
-                for path, gas in _paths_of(contract, calls):
-                    self._count(_cut(source, path, block.addresses), count, count * gas)
+                totals = [sum(column) for column in zip(*runs, strict=True)]
+                calls = [(caller, called, len(runs), total) for caller, called, total in zip(callers, callees, totals, strict=True)]
+                for path, total in _paths_of(contract, calls):
+                    self._count(_cut(source, path, block.addresses), len(runs), total)
         return self._evict()
 
     def decay(self, share: float) -> None:

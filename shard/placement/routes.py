@@ -76,7 +76,7 @@ class RouteCounter:
                 continue
             else:
                 sent = run.sent and tuple([(message[0], message[2], message[3] == message[4], message[4]) for message in run.sent])
-                call = run.contract, before, run.calls, sent, run.came and run.came[:1]
+                call = run.contract, before, run.calls and tuple([step[1] for step in run.calls]), sent, run.came and run.came[:1]
                 key = keys.get(call) or keys.setdefault(call, self._key(run, names, before))
             found[key] += 1
         # The recorded transactions also stand for those that did not fit into the block's record.

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.shardnet.tokens.world import FEE
+from tests.shardnet.tokens.world import FEE, World
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
@@ -31,6 +31,14 @@ def test_advice_moves_the_contract_that_users_pay_in_tokens(world, shardnet, dat
     assert f"pass through {world.token.address.lower()}" in advice
     simulated = json.loads(shardnet(f"placement simulate --move {shop}=0 --json"))
     assert simulated["now"]["crossing"] - simulated["moved"]["crossing"] == PAYMENTS
+
+
+def test_token_whose_immutables_differ_between_shards_is_followed_too(world):
+    world = World.deploy(world.network, "Extended")
+    assert len({world.network.shards[shard].rpc("eth_getCode", world.token.address, "latest") for shard in range(2)}) == 2
+    for _ in range(PAYMENTS):
+        world.token.on[0].write.sendAndCall(1, world.receiver, 1, b"accept", 400_000, 0, world.network.accounts[0], value=FEE)
+    assert followed(world) == {(None, world.receiver.address.lower())}
 
 
 def test_contract_that_cannot_move_is_to_be_deployed_again(world, shardnet):

@@ -11,7 +11,7 @@ import trio
 
 from node.backend.values import BlockRef
 from node.executors.requests.calls import Call, Creator
-from node.executors.requests.reads import Code, TransactionAt
+from node.executors.requests.reads import Account, Code, TransactionAt
 from node.rpc.errors import METHOD_NOT_FOUND, RpcError
 from node.rpc.transport.app import RpcRouter
 from primitives.errors import InvalidQuery, QueryReason
@@ -27,7 +27,7 @@ from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Gas, RecordedPage, Run
 from shard.placement.routes import Route
 from shard.placement.warnings import MAY_MOVE
-from shard.views import CallOutcome
+from shard.views import AccountView, CallOutcome
 from shardnet.apps.placement.replay import _read
 from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.late import LateShard
@@ -145,12 +145,15 @@ async def test_placement_advice_says_why_a_contract_cannot_move(client, there, c
 async def test_node_with_one_shard_asks_a_peer_whether_a_caller_is_on_all_shards(client, there, is_shared):
     class CodePeer(Peer):
         async def call(self, shard, name, calls, **options):
-            return [msgspec.Raw(json.dumps(there).encode()) if name == "eth_getCode" else told(shard=1, edges=())]
+            if name != "eth_getCode":
+                return [told(shard=1, edges=())]
+            return [msgspec.Raw(json.dumps(there).encode())]
 
     edge = Edge(name_of(0, CONTRACT), name_of(0, ROUTER), 9, 900, 0)
     paths = Paths((CallPath(USERS, CONTRACT + ROUTER, 9, 900),))
     client.node.shards[0].load = msgspec.structs.replace(BUSY, edges=(edge,), paths=paths)
     client.node.shards[0].answers[Code] = AsyncMock(return_value=bytes.fromhex("6001"))
+    client.node.shards[0].answers[Account] = AsyncMock(return_value=AccountView(1, b"", bytes(32), has_contract_code=True))
     client.node.shards[1] = None
     client.app = RpcRouter(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=CodePeer(None))
     through = [pair["through"] for pair in await client.result("shard_getAffinity") if "through" in pair]
