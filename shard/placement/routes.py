@@ -75,8 +75,9 @@ class RouteCounter:
             elif run.came and is_system_address(block.addresses[run.sender]):  # A callback disappears together with its message.
                 continue
             else:
-                sent = run.sent and tuple([(message[0], message[2], message[3] == message[4], message[4]) for message in run.sent])
-                call = run.contract, before, run.calls and tuple([step[1] for step in run.calls]), sent, run.came and run.came[:1]
+                callees = tuple([called for _, called, _, _ in run.calls]) if run.calls else ()
+                sent = tuple([(shard, kind, sender == to, to) for shard, _, kind, sender, to, _ in run.sent]) if run.sent else ()
+                call = run.contract, before, callees, sent, run.came and run.came[:1]
                 key = keys.get(call) or keys.setdefault(call, self._key(run, names, before))
             found[key] += 1
         # The recorded transactions also stand for those that did not fit into the block's record.
