@@ -69,6 +69,8 @@ class Engine:
         self.base_fee_wei = BASE_FEE_WEI
         """The highest base fee among the shards' newest blocks."""
         self.highest_base_fee_wei = 0
+        self.waited_seconds = 0.0
+        """The time that the steps on a real network have taken."""
 
     @property
     def now(self) -> float:
@@ -131,6 +133,7 @@ class Running(Engine):
         return time.monotonic() - self._start
 
     def step(self, signed: Signed) -> list[Block]:
+        start = self.now
         submit(self._clients, signed)
         time.sleep(max(0, self._polled + self.block_seconds / POLLS_PER_BLOCK - self.now))
         self._polled = self.now
@@ -142,6 +145,7 @@ class Running(Engine):
                     break
                 blocks.append(Block(shard, self._polled, receipts))
                 self._heights[shard] = number
+        self.waited_seconds += self.now - start
         return blocks
 
     def _read_heads(self) -> list[int]:

@@ -27,26 +27,24 @@ class Load:
         self._block_times = [self._engine.now] * len(driver.shards)
         self._in_flight_max = IN_FLIGHT_PER_USER_MAX * len(driver.users)
         self._starts_max = STARTS_PER_POLL_MAX if self._engine.is_real else self._in_flight_max
-        self.client_lags = 0
-        self.steps = 0
-        """The steps of the last stretch, and those in which this client could not start all actions that were due."""
+        self.was_client_slow = False
+        """Whether this client spent most of the last stretch on its own work, instead of waiting for the nodes."""
 
     def run(self, blocks: float) -> Meter:
         """Go on for this many block times, and return the measurements of that stretch."""
         meter = Meter(self._engine, self._block_times)
-        self.client_lags = 0
-        self.steps = 0
-        end = self._engine.now + blocks * self._engine.block_seconds
-        while self._engine.now < end:
-            self.steps += 1
-            self.client_lags += self._offer() >= self._starts_max
+        start = self._engine.now
+        waited_before = self._engine.waited_seconds
+        while self._engine.now < start + blocks * self._engine.block_seconds:
+            self._offer()
             for progress in self._driver.step():
                 meter.add(progress)
         self._block_times = meter.block_times
+        self.was_client_slow = self._engine.is_real and self._engine.waited_seconds - waited_before < (self._engine.now - start) / 2
         return meter
 
-    def _offer(self) -> int:
-        """Start the actions that are due, and return their number."""
+    def _offer(self) -> None:
+        """Start the actions that are due."""
         raise NotImplementedError
 
 
@@ -72,7 +70,7 @@ class FullLoad(Load):
     def _per_block(self) -> float:
         return self.boost * self._driver.costs.actions_per_block(self._cross_share)
 
-    def _offer(self) -> int:
+    def _offer(self) -> None:
         per_block = self._per_block()
         now = self._engine.now
         self._allowance += HEADROOM * per_block * (now - self._offered) / self._engine.block_seconds
@@ -83,7 +81,6 @@ class FullLoad(Load):
         count = max(0, min(int(self._allowance), room, self._starts_max))
         self._allowance = min(self._allowance - count, per_block if self._engine.is_real else 1)
         self._window.extend(self._driver.start(*next(self._mix), now) for _ in range(count))
-        return count
 
 
 class PacedLoad(Load):
@@ -94,7 +91,7 @@ class PacedLoad(Load):
         self._interval = 1 / per_second
         self._due = self._engine.now + self._interval / 2
 
-    def _offer(self) -> int:
+    def _offer(self) -> None:
         engine = self._engine
         # In rounds, the users act during the second that ends with the next block.
         end = engine.now if engine.is_real else engine.now + engine.block_seconds
@@ -103,4 +100,3 @@ class PacedLoad(Load):
             self._driver.start(*next(self._mix), engine.now if engine.is_real else self._due)
             self._due += self._interval
             count += 1
-        return count

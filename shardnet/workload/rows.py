@@ -32,7 +32,7 @@ def measure_highest_rate(driver: Driver, probe: Probe, cross_percent: int, block
     for stretch in STRETCHES:
         load.run(load.idle_blocks + SETTLING_BLOCKS)
         meter = load.run(stretch * blocks)
-        is_full = is_real or len(meter.delayed_times) >= DELAYED_SHARE_MIN * load.steps
+        is_full = is_real or len(meter.delayed_times) >= DELAYED_SHARE_MIN * stretch * blocks
         # On real nodes, a longer run would raise the base fee further.
         if is_real or (is_full and meter.is_steady) or not meter.total.succeeded:
             break
@@ -58,7 +58,7 @@ def measure_fixed_rate(driver: Driver, probe: Probe, cross_percent: int, blocks:
 
 
 def _client_limit(load: Load) -> Limit | None:
-    return Limit.CLIENT if load.client_lags > DELAYED_SHARE_MIN * load.steps else None
+    return Limit.CLIENT if load.was_client_slow else None
 
 
 def _row(driver: Driver, cross_percent: int, meter: Meter, light: Meter, known_limit: Limit | None) -> Row:
