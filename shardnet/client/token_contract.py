@@ -217,8 +217,9 @@ class OwnToken(Token):
         return sent - arrived - returned
 
     def is_hooked(self, code: bytes) -> bool:
-        """Return whether the contract with this `code` seems to be a receiver of `sendAndCall`."""
-        return self.interface.call("onTokensReceived", (0, self.address, 0, b""))[:4] in code
+        """Return whether the contract with this `code` seems to be a receiver of `sendAndCall`, with or without coins."""
+        hooks = ("onTokensReceived", "onTokensAndCoinsReceived")
+        return any(self.interface.call(hook, (0, self.address, 0, b""))[:4] in code for hook in hooks)
 
     def unsettled(self, owner: str, shard: int, to_shard: int, block: int | None = None) -> tuple[list[Unsettled], bool]:
         """Return `owner`'s unsettled transfers at `block` of `shard`, oldest first, and whether the search was complete."""

@@ -13,6 +13,8 @@ _DECLARATIONS = """
     function reclaim(uint32 shard, address owner) -> bytes32 id
     function sendAndCall(uint32 shard, address to, uint256 amount, bytes data, uint64 callGas, uint64 noticeGas, address refundTo) \
         -> bytes32 id
+    function sendAndCallWithCoins(uint32 shard, address to, uint256 amount, uint256 coins, bytes data, uint64 callGas, uint64 noticeGas, \
+        address refundTo) -> bytes32 id
     function sendWithNotice(uint32 shard, address to, uint256 amount, uint64 noticeGas, address refundTo) -> bytes32 id
     function settle(bytes32 id)
     function settleWithoutNotice(bytes32 id)
@@ -26,12 +28,14 @@ _DECLARATIONS = """
     function receiveAndConfirm(address to, uint256 amount) -> bytes32
     function receiveAndCall(address sender, address to, uint256 amount, bytes data) -> bytes32
     function onTokensReceived(uint32 shard, address sender, uint256 amount, bytes data) -> bytes4
+    function onTokensAndCoinsReceived(uint32 shard, address sender, uint256 amount, bytes data) -> bytes4
     function onTokensSettled(bytes32 id, bool arrived, uint256 amount, bytes reason)
     event SentTo(bytes32 indexed id, uint32 indexed shard, address indexed sender, address to, uint256 amount)
     event Settled(bytes32 indexed id, bool arrived)
     event Reclaimed(bytes32 indexed id, uint32 indexed shard, address indexed owner, uint256 amount)
     error AmountOutOfRange(uint256 amount)
     error CallbackPending(bytes32 id)
+    error CoinsRefused(address receiver)
     error InexactBurn(uint256 amount, uint256 supplyBefore, uint256 supplyAfter)
     error NoRefundAddress(address caller)
     error NotSender(address caller)

@@ -73,7 +73,8 @@ abstract contract ShardApp is ICrossShardCaller, TrueTwins {
     }
 
     /// Return the account that gets unused fees, and the amount of a failed call. It is the caller, who normally paid them.
-    /// Override this if the contract pays from its own balance, or sends messages from a remote call or a callback.
+    /// Override this if the contract sends messages from a remote call or a callback. Pay for those with coins that the user has
+    /// provided, because anybody could drain the contract's own balance.
     function refundAddress() internal view virtual returns (address) {
         if (msg.sender == address(INBOX) || isRemoteCall()) revert NoRefundAddress(msg.sender);
         return msg.sender;

@@ -91,6 +91,18 @@ def test_each_transfer_settles_once_whatever_fails(held, data, call, callback):
     held.assert_nothing_is_lost_or_doubled()
 
 
+@pytest.mark.parametrize("amount", [2**80 - 1, 2**80, 2**128 - 1])
+def test_record_keeps_amounts_of_every_size(held, amount):
+    bob = held.network.accounts[1]
+    home = held.token.on[0]
+    home.write.mint(bob, amount)
+    id = id_of(home.write.sendWithNotice(2, bob, amount, 0, bob, value=FEE, sender=bob))
+    assert home.read.unsettled(id) == (bob, 2, False, amount)
+    held.deliver("0>2 skip", "2>0")
+    assert (held.held(0, bob), home.read.returned(2)) == (amount, amount)
+    assert home.read.unsettled(id) == ("0x" + "00" * 20, 0, False, 0)
+
+
 def test_late_settlement_of_a_call_to_a_shard_without_the_token_returns_the_tokens(held):
     alice = held.network.accounts[0]
     token = held.network.deploy("Open", shard=0)

@@ -53,11 +53,11 @@ FAULTS = {
     "a failed reclaim counts as an empty response": (explore_transfers, "if (!success) return;", ""),
     "arrivals count for the receiver": (explore_transfers, "arrivedFrom[shard][sender]", "arrivedFrom[shard][to]"),
     "settle always returns the tokens": (explore_calls, "Packed(id, true,", "Packed(id, false,"),
-    "settle keeps the record": (explore_calls, "delete unsettled[id];", ""),
+    "settle keeps the record": (explore_calls, "delete records[id].packed;", ""),
     "settle gives no notice": (
         explore_calls,
         '_endTransfer(id, _lateOutcome(id), "");',
-        'unsettled[id].wantsNotice = false; _endTransfer(id, _lateOutcome(id), "");',
+        'records[id].packed.wantsNotice = false; _endTransfer(id, _lateOutcome(id), "");',
     ),
 }
 

@@ -5,15 +5,18 @@ import {INBOX} from "../IInbox.sol";
 import {MOVER} from "../IMover.sol";
 import {OUTBOX} from "../IOutbox.sol";
 import {ShardApp} from "../ShardApp.sol";
-import {IShardERC20Core, IShardERC20Receiver, IShardERC20Sender} from "./IShardERC20.sol";
+import {IShardERC20CoinReceiver, IShardERC20Core, IShardERC20Receiver, IShardERC20Sender} from "./IShardERC20.sol";
 
 /// Moves an ERC-20 between shards, by burning here and minting in its twin. `ShardERC20` joins it to OpenZeppelin's ERC-20.
 /// For another implementation, inherit from this contract, and define `_burnDeparting` and `_mintArriving`.
 ///
 /// `sendTo` has no callback and no record. Both twins keep a running total per owner, and `reclaim` compares them.
 /// `sendAndCall` and `sendWithNotice` have a record, which their callback or `settle` ends. They do not count in the owner's totals.
+/// The coins of `sendAndCallWithCoins` are the message's amount. The token never holds them, and the network refunds them after a failure.
 abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
-    struct UnsettledTransfer { address sender; uint32 shard; bool wantsNotice; uint256 amount; }
+    struct PackedTransfer { address sender; uint8 shard; bool wantsNotice; uint80 amount; }
+    /// Most transfers write only one word. If the amount does not fit there, `packed.amount` is zero, and `largeAmount` holds it.
+    struct TransferRecord { PackedTransfer packed; uint256 largeAmount; }
     /// `total` is the owner's `sentBy` when the request left.
     struct PendingReclaim { address owner; uint32 shard; bool isPending; uint256 total; }
     /// A twin from which tokens have arrived. One word both authenticates it and counts them, which saves the calls of Inbox.
@@ -30,7 +33,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     mapping(uint32 shard => mapping(address owner => uint256)) public sentBy;
     mapping(uint32 shard => mapping(address owner => uint256)) public arrivedFrom;
     mapping(uint32 shard => mapping(address owner => uint256)) public returnedTo;
-    mapping(bytes32 id => UnsettledTransfer) public unsettled;
+    mapping(bytes32 id => TransferRecord) private records;
     mapping(bytes32 id => PendingReclaim) private pendingReclaims;
     mapping(address twinAlias => KnownTwin) private knownTwins;
 
@@ -61,16 +64,22 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     function reclaim(uint32 shard, address owner) external payable returns (bytes32 id) {
         bytes memory message = abi.encodeCall(this.arrivedFrom, (thisShard(), owner));
-        id = _callTwin(shard, message, TOTAL_QUERY_GAS, _reclaimGas(), msg.sender);
+        id = _callTwin(shard, message, 0, TOTAL_QUERY_GAS, _reclaimGas(), msg.sender);
         pendingReclaims[id] = PendingReclaim(owner, shard, true, sentBy[shard][owner]);
     }
 
     function sendAndCall(uint32 shard, address to, uint256 amount, bytes memory data, uint64 callGas, uint64 noticeGas, address refundTo)
         external payable returns (bytes32 id)
     {
+        return sendAndCallWithCoins(shard, to, amount, 0, data, callGas, noticeGas, refundTo);
+    }
+
+    function sendAndCallWithCoins(
+        uint32 shard, address to, uint256 amount, uint256 coins, bytes memory data, uint64 callGas, uint64 noticeGas, address refundTo
+    ) public payable returns (bytes32 id) {
         _depart(shard, to, amount);
         data = abi.encodeCall(this.receiveAndCall, (msg.sender, to, amount, data));
-        id = _callTwin(shard, data, _mintGas() + callGas, _mintGas() + noticeGas, refundTo);
+        id = _callTwin(shard, data, coins, _mintGas() + callGas, _mintGas() + noticeGas, refundTo);
         _recordTransfer(id, shard, to, amount, noticeGas);
     }
 
@@ -78,7 +87,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         external payable returns (bytes32 id)
     {
         _depart(shard, to, amount);
-        id = _callTwin(shard, abi.encodeCall(this.receiveAndConfirm, (to, amount)), _mintGas(), _mintGas() + noticeGas, refundTo);
+        id = _callTwin(shard, abi.encodeCall(this.receiveAndConfirm, (to, amount)), 0, _mintGas(), _mintGas() + noticeGas, refundTo);
         _recordTransfer(id, shard, to, amount, noticeGas);
     }
 
@@ -88,10 +97,10 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     function settleWithoutNotice(bytes32 id) external {
         bool hasArrived = _lateOutcome(id);
-        address sender = unsettled[id].sender;
+        address sender = records[id].packed.sender;
         // A contract that has moved can neither take the notice nor call this function. Mover's `follow` forwards its tokens.
         if (msg.sender != sender && (address(MOVER).code.length == 0 || MOVER.places(sender).home == 0)) revert NotSender(msg.sender);
-        unsettled[id].wantsNotice = false;
+        records[id].packed.wantsNotice = false;
         _endTransfer(id, hasArrived, "");
     }
 
@@ -105,6 +114,13 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     function quoteCall(uint32 shard, uint64 callGas, uint64 noticeGas) external view returns (uint256) {
         return OUTBOX.quoteWithCallback(shard, _mintGas() + callGas, _mintGas() + noticeGas);
+    }
+
+    function unsettled(bytes32 id) public view returns (address sender, uint32 shard, bool wantsNotice, uint256 amount) {
+        PackedTransfer storage packed = records[id].packed;
+        amount = packed.amount;
+        if (amount == 0) amount = records[id].largeAmount;
+        return (packed.sender, packed.shard, packed.wantsNotice, amount);
     }
 
     function arrived(uint32 shard) external view returns (uint256) {
@@ -123,14 +139,18 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         return TOKENS_ARRIVED;
     }
 
-    /// Deliver a `sendAndCall`, and pass on the receiver's revert data. Only the twin can call this.
-    function receiveAndCall(address sender, address to, uint256 amount, bytes calldata data) external returns (bytes32) {
+    /// Deliver a `sendAndCall` and its coins, and pass on the receiver's revert data. Only the twin can call this.
+    function receiveAndCall(address sender, address to, uint256 amount, bytes calldata data) external payable returns (bytes32) {
         uint32 shard = _arrive(to, amount);
-        (bool success, bytes memory output) = to.call(abi.encodeCall(IShardERC20Receiver.onTokensReceived, (shard, sender, amount, data)));
+        // Coins have their own hook, so a receiver that does not expect them cannot keep them by accident.
+        bytes4 hook = msg.value == 0
+            ? IShardERC20Receiver.onTokensReceived.selector
+            : IShardERC20CoinReceiver.onTokensAndCoinsReceived.selector;
+        (bool success, bytes memory output) = to.call{value: msg.value}(abi.encodeWithSelector(hook, shard, sender, amount, data));
         if (!success && output.length != 0) {
             assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
         }
-        if (output.length != 32 || bytes32(output) != IShardERC20Receiver.onTokensReceived.selector) revert TokensRefused(to);
+        if (output.length != 32 || bytes32(output) != hook) revert TokensRefused(to);
         return TOKENS_ARRIVED;
     }
 
@@ -141,7 +161,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     /// This is not virtual: an override that dropped a result would strand its tokens.
     function onResult(bytes32 id, bool success, bytes calldata data) internal override {
-        if (unsettled[id].amount != 0) {
+        if (records[id].packed.sender != address(0)) {
             if (success) _endTransfer(id, bytes32(data) == TOKENS_ARRIVED, "");
             else _endTransfer(id, false, data);
         } else if (pendingReclaims[id].isPending) {
@@ -173,12 +193,12 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         (shard,) = INBOX.messageSender();
     }
 
-    function _callTwin(uint32 shard, bytes memory message, uint64 gasLimit, uint64 callbackGas, address refundTo)
+    function _callTwin(uint32 shard, bytes memory message, uint256 coins, uint64 gasLimit, uint64 callbackGas, address refundTo)
         private returns (bytes32)
     {
         _requireTrueTwins();
         _requireRefundable(refundTo);
-        return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), 0, gasLimit, callbackGas, refundTo, message);
+        return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), coins, gasLimit, callbackGas, refundTo, message);
     }
 
     function _reclaimGas() private view returns (uint64) {
@@ -193,13 +213,16 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     }
 
     function _recordTransfer(bytes32 id, uint32 shard, address to, uint256 amount, uint64 noticeGas) private {
-        unsettled[id] = UnsettledTransfer(msg.sender, shard, noticeGas != 0, amount);
+        bool isLarge = amount > type(uint80).max;
+        if (isLarge) records[id].largeAmount = amount;
+        // Outbox has accepted the shard, and it has only 64 channels.
+        records[id].packed = PackedTransfer(msg.sender, uint8(shard), noticeGas != 0, isLarge ? 0 : uint80(amount));
         emit SentTo(id, shard, msg.sender, to, amount);
     }
 
     /// Return whether a transfer whose callback failed has arrived. An arrival has only one possible result, so its hash tells.
     function _lateOutcome(bytes32 id) private view returns (bool) {
-        if (unsettled[id].amount == 0) revert UnknownTransfer(id);
+        if (records[id].packed.sender == address(0)) revert UnknownTransfer(id);
         bytes32 result = OUTBOX.failedCallback(id);
         if (result == 0) revert CallbackPending(id);
         return result == keccak256(abi.encodePacked(id, true, TOKENS_ARRIVED));
@@ -207,13 +230,12 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     /// End a transfer. A failed notice reverts all of this, so nobody can suppress it by choosing the gas.
     function _endTransfer(bytes32 id, bool hasArrived, bytes memory reason) private {
-        UnsettledTransfer memory ended = unsettled[id];
-        delete unsettled[id];
-        if (!hasArrived) _restore(ended.shard, ended.sender, ended.amount);
+        (address sender, uint32 shard, bool wantsNotice, uint256 amount) = unsettled(id);
+        delete records[id].packed;
+        if (amount > type(uint80).max) delete records[id].largeAmount;
+        if (!hasArrived) _restore(shard, sender, amount);
         emit Settled(id, hasArrived);
-        if (ended.wantsNotice && ended.sender.code.length != 0) {
-            IShardERC20Sender(ended.sender).onTokensSettled(id, hasArrived, ended.amount, reason);
-        }
+        if (wantsNotice && sender.code.length != 0) IShardERC20Sender(sender).onTokensSettled(id, hasArrived, amount, reason);
     }
 
     /// Restore the owner's failed transfers. A channel delivers in order, so the twin's total covers exactly those before the request.

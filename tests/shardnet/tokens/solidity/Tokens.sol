@@ -2,6 +2,7 @@
 pragma solidity ^0.8.22;
 
 import {ERC20} from "@openzeppelin/contracts/token/ERC20/ERC20.sol";
+import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
 import {IShardERC20} from "shardnet-kit/contracts/tokens/IShardERC20.sol";
 import {ShardERC20} from "shardnet-kit/contracts/tokens/ShardERC20.sol";
 import {ShardERC20App} from "shardnet-kit/contracts/tokens/ShardERC20App.sol";
@@ -106,6 +107,48 @@ contract Peer is ShardERC20App {
         emit Noticed(id, arrived, amount, reason, token.balanceOf(address(this)));
         pending -= amount;
         if (arrived) delivered += amount;
+    }
+}
+
+/// Sends and accepts coins with its tokens. The data of a call selects its response.
+contract CoinPeer is ShardERC20App {
+    error Unwanted(uint256 amount);
+    event Received(uint32 shard, address sender, uint256 amount, uint256 coins);
+    event Noticed(bool arrived, uint256 tokenBalance, uint256 coinBalance);
+
+    IShardERC20 private immutable token;
+
+    constructor(IShardERC20 token_) {
+        token = token_;
+    }
+
+    function pay(address to, uint256 amount, uint256 coins, bytes memory data) external payable {
+        token.sendAndCallWithCoins{value: msg.value}(1, to, amount, coins, data, 100_000, 100_000, address(this));
+    }
+
+    function trustsToken(address caller) internal view override returns (bool) {
+        return caller == address(token);
+    }
+
+    function onTokensAndCoins(uint32 shard, address sender, uint256 amount, uint256 coins, bytes calldata data) internal override {
+        emit Received(shard, sender, amount, coins);
+        bytes32 order = bytes32(data);
+        if (order == "revert") revert Unwanted(amount);
+        while (order == "loop") {}
+        if (order == "reenter") Open(address(token)).receiveAndCall{value: coins}(sender, address(this), amount, "");
+        if (order == "pay the token") payable(msg.sender).transfer(coins);
+        if (order == "give change") OUTBOX.transfer{value: coins}(shard, sender);
+    }
+
+    function onSettled(bytes32, bool arrived, uint256, bytes calldata) internal override {
+        emit Noticed(arrived, token.balanceOf(address(this)), address(this).balance);
+    }
+}
+
+/// Accepts every call with its coins, and returns the selector of the hook without coins.
+contract CoinSponge {
+    fallback(bytes calldata) external payable returns (bytes memory) {
+        return abi.encode(ShardERC20App.onTokensReceived.selector);
     }
 }
 
