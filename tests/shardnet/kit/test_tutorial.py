@@ -8,7 +8,7 @@ from textwrap import indent
 
 import pytest
 
-from shardnet.testing import Step, start_network
+from shardnet.testing import Network, Step, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.readme import EXPLORE_REPORT, EXPLORE_TEST
@@ -55,6 +55,19 @@ def test_readme_quotes_the_tutorials_search_and_its_report() -> None:
     assert blocks("text")[-1] == EXPLORE_REPORT
 
 
+def assert_borrowers_pay_all_fees(network: Network) -> None:
+    """Check that a granted and a rejected request change the lender's balance only by the loan."""
+    alice = network.accounts[0]
+    vault = network.deploy("Vault", args=[alice], shard=1)
+    lender = network.deploy("Lender", args=[alice, vault.address], shard=0, value=100 * COIN)
+    vault.write.setLender(lender.address)
+    vault.write.deposit(value=2 * COIN)
+    for _ in range(2):
+        network.wait_for_messages(lender.write.borrow(COIN, value=FEE))
+        assert lender.shard.balance(lender.address) == 99 * COIN
+    assert len(lender.events("Refused")) == 1
+
+
 @pytest.fixture
 def project(tmp_path: Path) -> Path:
     """The tutorial's project, with the first version of its files."""
@@ -76,6 +89,7 @@ def test_first_version_fails_only_the_search_and_the_mended_one_passes(project: 
     with start_network(args=["--quiet"], folder=project) as network:
         on_free_port = f'shardnet() {{ command shardnet "$@" --rpc {network.url}; }}\n'
         assert_shows(run(project, "bash", "-ec", on_free_port + commands), trace)
+        assert_borrowers_pay_all_fees(network)
     assert_shows(run(project, *PYTEST, check=False, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1"), report)
 
     (project / "src/Lender.sol").write_text(mended(FILES["src/Lender.sol"]))

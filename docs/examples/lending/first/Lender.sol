@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
 import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
 import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
 import {Vault} from "./Vault.sol";
@@ -13,6 +12,7 @@ contract Lender is ShardApp {
     uint32 constant VAULT_SHARD = 1;
     uint64 constant CALL_GAS = 100_000;
     uint64 constant CALLBACK_GAS = 300_000;
+    uint256 constant LOCK_FEE = 0.001 ether;
     address public immutable owner;
     address public immutable vault;
     mapping(address => uint256) public debt;
@@ -30,12 +30,13 @@ contract Lender is ShardApp {
     function borrow(uint256 amount) external payable {
         // A contract at the same address on the vault's shard could belong to somebody else.
         require(msg.sender == tx.origin, "contracts cannot borrow");
+        require(msg.value > LOCK_FEE, "attach a fee");
         bytes32 id = callShardWithCallback({
             shard: VAULT_SHARD,
             to: vault,
             data: abi.encodeCall(Vault(vault).free, (msg.sender)),
             amount: 0,
-            value: msg.value,
+            value: msg.value - LOCK_FEE,
             gasLimit: CALL_GAS,
             callbackGas: CALLBACK_GAS
         });
@@ -49,16 +50,13 @@ contract Lender is ShardApp {
         bool isCovered = success && data.length == 32 && abi.decode(data, (uint256)) >= 2 * request.amount;
         if (!isCovered || request.round != round[request.borrower]) {
             emit Refused(request.borrower, data);
+            pay(request.borrower, LOCK_FEE);
             return;
         }
         bytes memory lock = abi.encodeCall(Vault.lock, (request.borrower, 2 * request.amount));
-        callShard(VAULT_SHARD, vault, lock, 0, OUTBOX.quote(VAULT_SHARD, CALL_GAS), CALL_GAS);
+        OUTBOX.send{value: LOCK_FEE}(VAULT_SHARD, vault, 0, CALL_GAS, request.borrower, lock);
         debt[request.borrower] += request.amount;
         pay(request.borrower, request.amount);
-    }
-
-    function refundAddress() internal view override returns (address) {
-        return msg.sender == address(INBOX) ? address(this) : super.refundAddress();
     }
 
     /// Repay the whole debt, cancel open requests, and unlock the collateral. Coins beyond the debt are the fee.
