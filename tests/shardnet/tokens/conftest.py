@@ -1,17 +1,19 @@
 import shlex
+import shutil
 
 import pytest
 
 from shardnet.testing import start_network
 from tests.shardnet.cli.test_commands import run as run_command
 from tests.shardnet.kit.test_project import run
-from tests.shardnet.tokens.project import create_project
+from tests.shardnet.tokens.project import POOL, create_project
 from tests.shardnet.tokens.world import World
 
 
 @pytest.fixture(scope="package")
 def project(tmp_path_factory):
     folder = create_project(tmp_path_factory.mktemp("tokens"), "Tokens.sol", "Extended.sol", "Guarded.sol")
+    shutil.copytree(POOL / "src", folder / "src", dirs_exist_ok=True)
     run(folder, "forge", "build", FOUNDRY_OPTIMIZER="true")
     return folder
 

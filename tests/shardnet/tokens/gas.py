@@ -1,22 +1,26 @@
-"""Print the gas of a token's crossing and of a bid, as the table in docs/reference/performance.md#gas-of-tokens.
+"""Print the gas of token transfers, bids and swaps, as the tables in docs/reference/performance.md#gas-of-tokens.
 
 Run `python -m tests.shardnet.tokens.gas` after `make npm-clients`. A figure is the gas of a transaction and of all its deliveries.
 """
 
+import shutil
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
+from random import Random
 
 from eth_abi import encode
 
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Deployed, Network, start_network
+from tests.e2e.harness import ROOT
 from tests.shardnet.kit.test_project import run
-from tests.shardnet.tokens.project import create_project
+from tests.shardnet.tokens.project import POOL, User, create_project, load_workload
 
 FEE = 10**16
 ROWS = ("local transfer", "`sendTo`", "an account's first `sendTo`, to a new holder", "bid")
+ACTIONS = ("cross-shard coin transfer", "cross-shard call with a callback", "local swap", "cross-shard swap")
 
 
 def gas_of(network: Network, hash: str) -> int:
@@ -64,8 +68,43 @@ def base_column(network: Network) -> list[int]:
     return column(network, token, bid)
 
 
+def actions_column(network: Network) -> list[int]:
+    """Return the figures of `ACTIONS`. Each action runs twice, and the second run counts."""
+    trader = User(network.accounts[1], 0)
+    workload = load_workload()
+    app = workload["setup"](network, [trader])
+    counter = network.deploy_everywhere("Counter", args=[100])
+    home = network.shards[0]
+
+    def swap(shard: int) -> str:
+        first = int(home.rpc("eth_blockNumber"), 16) + 1
+        workload["action_swap"](app, trader, shard, Random(0))
+        return home.rpc("eth_getBlockByNumber", hex(first), False)["transactions"][0]
+
+    actions = (
+        lambda: home.send("0x" + OUTBOX.hex(), OUTBOX_CONTRACT.encode_call("transfer", 1, trader.address), value=FEE).hash,
+        lambda: counter.on[0].write.addOn(1, 1, value=FEE).hash,
+        lambda: swap(0),
+        lambda: swap(1),
+    )
+    return [[gas_of(network, action()) for _ in range(2)][-1] for action in actions]
+
+
+def measure_actions(folder: Path) -> list[str]:
+    """Return the rows of the table of actions, from a new project in `folder`."""
+    create_project(folder)
+    for source in (*POOL.glob("src/*.sol"), ROOT / "shardnet/template/src/Counter.sol"):
+        shutil.copy(source, folder / "src")
+    columns = []
+    for optimizer in ("true", "false"):
+        run(folder, "forge", "build", FOUNDRY_OPTIMIZER=optimizer)
+        with start_network(args=["--quiet"], folder=folder) as network:
+            columns.append(actions_column(network))
+    return [f"|{name}|{round(optimized, -2):,}|{round(plain, -2):,}|" for name, optimized, plain in zip(ACTIONS, *columns, strict=True)]
+
+
 def measure(folder: Path) -> list[str]:
-    """Return the rows of the table, from a new project in `folder`."""
+    """Return the rows of the table of tokens, from a new project in `folder`."""
     create_project(folder, "TwoStepAuction.sol")
     columns: dict[int, list[list[int]]] = {3: [], 4: []}
     for optimizer, measures in (("true", (standard_column, base_column)), ("false", (base_column,))):
@@ -81,5 +120,6 @@ def measure(folder: Path) -> list[str]:
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as temporary:
-        print("\n".join(measure(Path(temporary))))
+    for table in (measure, measure_actions):
+        with tempfile.TemporaryDirectory() as temporary:
+            print("\n".join(table(Path(temporary))), end="\n\n")

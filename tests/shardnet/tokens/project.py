@@ -1,8 +1,10 @@
 """A project of `shardnet init` with OpenZeppelin and the guide's auction."""
 
 import re
+import runpy
 import shutil
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
@@ -11,10 +13,23 @@ from tests.shardnet.kit.test_message_pages import TOKENS
 from tests.shardnet.kit.test_project import run
 
 EXAMPLE = ROOT / "docs/examples/auction"
+POOL = ROOT / "docs/examples/pool"
 SOLIDITY = Path(__file__).with_name("solidity")
 OPENZEPPELIN = PROJECT / "node_modules/@openzeppelin"
 GUIDE_FILES = dict(re.findall(r"Save this as `([^`]+)`[^\n]*\n\n```\w+\n(.*?)^```", TOKENS, re.MULTILINE | re.DOTALL))
 """The files that the guide prints, by path."""
+
+
+class User(NamedTuple):
+    """A user as a workload sees it."""
+
+    address: str
+    shard: int
+
+
+def load_workload() -> dict[str, Any]:
+    """Return the names that the pool's workload defines."""
+    return runpy.run_path(str(POOL / "workload.py"))
 
 
 def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") -> Path:

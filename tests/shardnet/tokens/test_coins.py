@@ -103,7 +103,9 @@ def test_alias_can_send_coins(world, project):
     receiver = deploy(world, "CoinPeer")
 
     def send_as_alias(refund_to):
-        data = read_artifact("Open", project).artefact().encode_call("sendAndCallWithCoins", 1, receiver, 5, COINS, b"", 10**5, 0, refund_to)
+        data = (
+            read_artifact("Open", project).artefact().encode_call("sendAndCallWithCoins", 1, receiver, 5, COINS, b"", 10**5, 0, refund_to)
+        )
         sent = outbox.on[2].write.send(0, world.token, COINS + FEE, 500_000, alice, data, value=COINS + 2 * FEE)
         return world.network.wait_for_messages(sent)
 

@@ -125,8 +125,16 @@ def test_send_rejects_receivers_that_would_lose_the_tokens_and_the_guide_pays_on
     shardnet(f"{send} {world.payer.address} --allow-loss")
     assert world.held(1, world.payer) == 10**18
     assert "warning" not in shardnet(f"{send} {world.network.deploy('Sponge', shard=1).address}")
-    assert "onTokensReceived" in shardnet(in_guide("sendAndCall", token=world.token.address, receiver=world.receiver.address))
+    assert "onTokensReceived" in shardnet(in_guide("sendAndCall ", token=world.token.address, receiver=world.receiver.address))
     assert world.receiver.read.accepted() == 5 * 10**18
+
+
+def test_guide_sends_coins_with_tokens(world, shardnet, project, monkeypatch):
+    monkeypatch.chdir(project)
+    world.token.on[0].write.mint(world.network.accounts[0], 10**19)
+    receiver = world.network.deploy("CoinPeer", args=[world.token.address], shard=1)
+    assert "onTokensAndCoinsReceived" in shardnet(in_guide("sendAndCallWithCoins", token=world.token.address, receiver=receiver.address))
+    assert (world.held(1, receiver), receiver.shard.balance(receiver.address)) == (5 * 10**18, 10**16)
 
 
 def test_send_rejects_a_library_contract_unless_it_passes_the_tokens_on(world, token, shardnet):
