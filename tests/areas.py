@@ -69,6 +69,7 @@ AREAS = {
             "docs/guide/developing.md",
             "docs/guide/development-chain.md",
             "docs/guide/message-orders.md",
+            "docs/guide/sharding-an-application.md",
             "docs/guide/teams.md",
             "docs/guide/tutorial.md",
             "docs/guide/verifying.md",
