@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
-from shardnet.apps.scenarios.packs import OF_NETWORK, load
+from shardnet.apps.scenarios.packs import OF_NETWORK
 from shardnet.apps.scenarios.parameters import declared
+from shardnet.apps.scenarios.script import built_in
 from tests.e2e.harness import NodeCluster, make_options, running
 
 SECONDS_MAX = 600
@@ -53,7 +54,7 @@ def test_earnings_equal_spending_in_each_network_scenario_on_a_real_node(cluster
 
 def play_at_end(cluster: NodeCluster, name: str, end: str, **others: str) -> dict[str, Any]:
     """Run a scenario with each parameter at its "lowest" or "highest" value. `others` gives another end for some parameters."""
-    values = {key: each.show(getattr(each.parameter, others.get(key, end))) for key, each in declared(load(name)).items()}
+    values = {key: each.show(getattr(each.parameter, others.get(key, end))) for key, each in declared(built_in(name).module).items()}
     told = play(cluster, name, *(f"--set={key}={value}" for key, value in values.items()))
     assert told["parameters"] == values
     return told

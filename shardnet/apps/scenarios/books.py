@@ -1,7 +1,8 @@
-"""Audits a scenario run: checks that every party's balances match the payments logged in contract events."""
+"""Audits a scenario run: checks that every party's balances match the payments that its contracts logged or its script recorded."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -14,6 +15,7 @@ from shardnet.apps.scenarios.report import Cell, Table
 from shardnet.apps.scenarios.stage import Contract, Party, Stage
 
 TRANSFER = keccak256(b"Transfer(address,address,uint256)")
+ZERO_ADDRESS = "0x" + "00" * 20
 
 
 @dataclass(slots=True)
@@ -38,10 +40,11 @@ class Books:
     def close(self) -> dict[str, Accounts]:
         """Close the books, and return every party's accounts by currency. The key is "coins" or a token's symbol."""
         found: dict[str, Accounts] = {"coins": self._close(COINS, self._balances(self.stage.parties))}
-        for token in (contract for contract in self.stage.contracts if contract.name == "token"):
+        for token in (contract for contract in self.stage.contracts if contract.is_currency):
             holders = [*(party.address for party in self.stage.parties), BURN_ADDRESS]
             balances = {holder: self._token_balance(token, holder) for holder in holders}
-            found[token.ask("symbol")] = self._close(token.address, balances)
+            symbol = str(token.ask("symbol"))
+            found[f"{symbol} at {token.address}" if symbol in found else symbol] = self._close(token.address, balances)
         return found
 
     def _token_balance(self, token: Contract, holder: str) -> int:
@@ -79,16 +82,37 @@ class Books:
             found["burned"] = found.get("burned", Account()) + accounts[BURN_ADDRESS]
         return found
 
-    def _payments(self, money: str) -> Iterator[Payment]:
-        """Yield the scenario's payments in one currency, as found in the event logs. Burning tokens counts as spending."""
-        for chain in self.stage.chains if self.stage.contracts else ():
-            addresses = [contract.address for contract in self.stage.contracts]
-            logs = self._logs(chain, addresses, [PAID, MOVED])
+    def _payments(self, money: str) -> list[Payment]:
+        """Return the scenario's payments in one currency, as its script recorded them or the event logs show them."""
+        own = [payment for payment in self.stage.recorded if payment.token == money]
+        own += self._logged(money, [contract for contract in self.stage.contracts if not contract.is_bundled])
+        bundled = self._logged(money, [contract for contract in self.stage.contracts if contract.is_bundled])
+        return [*own, *bundled, *self._gifts(money, own)]
+
+    def _logged(self, money: str, contracts: list[Contract]) -> Iterator[Payment]:
+        for chain in self.stage.chains if contracts else ():
+            logs = self._logs(chain, [contract.address for contract in contracts], [PAID, MOVED])
             yield from (payment for payment in payments(logs) if payment.token == money)
-            for log in self._logs(chain, [money], [TRANSFER]) if money != COINS else ():
+
+    def _gifts(self, money: str, booked: Iterable[Payment]) -> Iterator[Payment]:
+        """Yield the token transfers that no contract is expected to log, unless they are `booked` already. Burning counts as spending.
+
+        A bundled contract first takes the tokens itself, but a project's contract may transfer them straight from the payer to the payee.
+        """
+        contracts = {contract.address for contract in self.stage.contracts}
+        bundled = {contract.address for contract in self.stage.contracts if contract.is_bundled}
+        unmatched = Counter((payment.payer, payment.payee, payment.amount) for payment in booked)
+        for chain in self.stage.chains if money != COINS else ():
+            for log in self._logs(chain, [money], [TRANSFER]):
                 payer, payee = ("0x" + topic[-40:] for topic in log["topics"][1:3])
-                if payer not in addresses and payee not in addresses:
-                    yield Payment(payee == BURN_ADDRESS, "gift", payer, payee, money, int(log["data"], 16))
+                amount = int(log["data"], 16)
+                # A project's contract need not log that tokens were minted to it, or that it burned some.
+                is_mint_or_burn = not {ZERO_ADDRESS, BURN_ADDRESS}.isdisjoint((payer, payee))
+                expected_to_log = bundled if is_mint_or_burn else contracts
+                if unmatched[payer, payee, amount]:
+                    unmatched[payer, payee, amount] -= 1
+                elif expected_to_log.isdisjoint((payer, payee)):
+                    yield Payment(payee == BURN_ADDRESS, "gift", payer, payee, money, amount)
 
     def _logs(self, chain: ScenarioShard, addresses: list[str], topics: list[bytes]) -> list[dict[str, Any]]:
         return chain.logs(addresses, [["0x" + topic.hex() for topic in topics]], self.heights[chain.shard])

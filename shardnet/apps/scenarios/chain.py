@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from eth_account.signers.local import LocalAccount
 
 from primitives.errors import UserError
 from primitives.hashing import keccak256
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.apps.scenarios.contracts import Payment, payments
+from shardnet.client import abis
 from shardnet.client.format import coins_text
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import Emitters, Topics, read_logs
-from shardnet.client.rpc import BatchClient, CallRefused, Calls
+from shardnet.client.rpc import REVERTED_CODE, BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
 GAS = 4_200_000
@@ -24,6 +27,8 @@ TRANSFER_GAS = 100_000
 """Gas limit of a coin transfer. It allows for a recipient that is a contract and runs code."""
 BASE_FEE_MULTIPLE = 4
 """A scenario transaction's fee cap, as a multiple of the latest base fee."""
+_SENT = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
+_HEX = re.compile(r"0x(?:[0-9a-fA-F]{2})+")
 
 
 class HasAddress(Protocol):
@@ -60,6 +65,13 @@ class Transaction:
     """The most storage slots that the transaction creates, if it creates nothing else. This keeps its gas limit low under Amsterdam."""
 
 
+class Message(NamedTuple):
+    """A cross-shard message that a transaction has sent."""
+
+    id: str
+    destination: int
+
+
 @dataclass(frozen=True, slots=True)
 class Receipt:
     """The outcome of a scenario's successful transaction."""
@@ -70,6 +82,7 @@ class Receipt:
     """The gas fee paid, in wei."""
     payments: tuple[Payment, ...]
     """The payments that contracts logged during the transaction."""
+    messages: tuple[Message, ...] = ()
 
     @property
     def paid(self) -> int:
@@ -94,6 +107,8 @@ class ScenarioShard:
         self.shard = shard
         self._timeout = seconds_max
         self._last_hash: str | None = None
+        self.compiled: list[abis.Contract] = []
+        """The project's contracts on this shard, whose ABIs decode custom errors."""
         self.rpc = RetryingClient(client, shard, seconds_max, self.pause)
         """The shard's endpoint, to pass to the readers in `shardnet.client.api`."""
         self.chain_id = int(self.ask("eth_chainId"), 16)
@@ -154,10 +169,8 @@ class ScenarioShard:
         found = self._sender.wait_for_receipts(hashes, deadline, lambda: self._timeout_error("takes no transactions"))
         for each, receipt in zip(transactions, found, strict=True):
             if receipt["status"] != "0x1":
-                action = each.words
-                reason = self._reason(each, receipt)
-                raise NotPlayed(f"the transaction '{action}' failed on shard {self.shard}{reason}: run the scenario again")
-        return [_receipt(receipt) for receipt in found]
+                raise NotPlayed(f"the transaction '{each.words}' failed on shard {self.shard}{self._explain(each, receipt)}")
+        return [read_receipt(receipt) for receipt in found]
 
     def pause(self, deadline: float, problem: str) -> None:
         """Sleep until the next poll. If the deadline has passed, raise NotPlayed with a message that includes `problem`."""
@@ -175,20 +188,31 @@ class ScenarioShard:
             advice += f"; check this shard's last transaction with shardnet trace {self._last_hash}"
         return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
-    def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:
-        """Replay a failed transaction to find its revert reason. Return it as a suffix for an error message, or "" if unknown."""
+    def _explain(self, failed: Transaction, receipt: dict[str, Any]) -> str:
+        """Replay a failed transaction to find its revert reason. Return the end of an error message, with that reason and the fix."""
         refusal = self.refusal(failed.account.address, failed.to, failed.value, failed.data, receipt["blockNumber"])
-        return f" ({refusal})" if refusal else ""
+        if refusal is not None:
+            return f" ({refusal}): check its arguments and its value, or send it with stage.attempt if it may fail"
+        return f" after using {int(receipt['gasUsed'], 16):,} gas: give it more with gas=, or run the scenario again"
 
     def refusal(self, sender: str, to: str, value: int, data: bytes, block: str = "latest") -> str | None:
         """Simulate a call and return its revert reason, or None if it succeeds."""
         try:
             self.ask("eth_call", {"from": sender, "to": to, "value": hex(value), "data": "0x" + data.hex()}, block)
         except CallRefused as error:
-            return error.message.removeprefix("execution reverted: ")
+            return self.reason_in(error)
         return None
 
+    def reason_in(self, error: CallRefused) -> str:
+        """Return the revert reason of a failed call. Decode it if it is a custom error."""
+        if self.compiled and error.code == REVERTED_CODE and isinstance(error.data, str) and _HEX.fullmatch(error.data):
+            return abis.Abis().reason(bytes.fromhex(error.data[2:]), self.compiled)
+        return error.message.removeprefix("execution reverted: ")
 
-def _receipt(result: dict[str, Any]) -> Receipt:
+
+def read_receipt(result: dict[str, Any]) -> Receipt:
+    """Convert a JSON-RPC receipt."""
     cost = int(result["gasUsed"], 16) * int(result["effectiveGasPrice"], 16)
-    return Receipt(result["transactionHash"], int(result["blockNumber"], 16), cost, tuple(payments(result["logs"])))
+    sent = [log["topics"] for log in result["logs"] if log["address"] == "0x" + OUTBOX.hex() and log["topics"][:1] == [_SENT]]
+    messages = tuple(Message(topics[1], int(topics[2], 16)) for topics in sent)
+    return Receipt(result["transactionHash"], int(result["blockNumber"], 16), cost, tuple(payments(result["logs"])), messages)

@@ -1,4 +1,4 @@
-"""Decodes the payment events logged by the bundled contracts in shard/contracts/kit."""
+"""Decodes the payment events that the bundled contracts in shard/contracts/kit log, and that a project's contracts can log too."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ def payments(logs: Iterable[dict[str, Any]]) -> list[Payment]:
     for log in logs:
         topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
         data = log["data"]
-        if topics and topics[0] in (PAID, MOVED):
+        # A project's contract may have an event with the same signature, but other indexed arguments.
+        if len(topics) == 4 and topics[0] in (PAID, MOVED):
             stream = topics[1].rstrip(b"\0").decode(errors="replace")
             payer, payee = ("0x" + topic[12:].hex() for topic in topics[2:4])
             found.append(Payment(topics[0] == PAID, stream, payer, payee, "0x" + data[26:66], int(data[66:], 16)))

@@ -10,18 +10,18 @@ Only the annotated constant is replaced, so compute anything that depends on it 
 from __future__ import annotations
 
 import difflib
-import importlib.util
 import inspect
 import re
-from collections.abc import Mapping
 from dataclasses import dataclass
 from fractions import Fraction
 from types import ModuleType
-from typing import Any, get_args, get_type_hints
+from typing import get_args, get_type_hints
 
 from primitives.errors import UserError
+from shardnet.apps.scenarios.places import place_of
 from shardnet.apps.scenarios.report import COIN
 from shardnet.client.format import plain_coins
+from shardnet.client.hints import shell_word
 
 AMOUNT_UNITS = ("coins", "tokens", "dollars")
 """Units with 18 decimals. A scenario's constant holds wei, while users read and write whole units, such as 2.5."""
@@ -95,52 +95,52 @@ class Setting:
         return InvalidParameter(f"{self.name} cannot be {text!r}: give {wanted} from {self.range} ({self.parameter.unit}), as in {example}")
 
 
-def declared(pack: object) -> dict[str, Setting]:
+def declared(pack: ModuleType) -> dict[str, Setting]:
     """Return the parameters that a scenario's module declares, by name, in the order of their declaration."""
-    assert isinstance(pack, ModuleType)
     # Other annotations are not evaluated, because they may refer to names that exist only for a type checker.
-    marked = ModuleType(pack.__name__)
-    marked.__annotations__ = {name: hint for name, hint in inspect.get_annotations(pack).items() if "Parameter(" in str(hint)}
-    hints = get_type_hints(marked, vars(pack), include_extras=True)
-    return {name.lower(): _read_declaration(pack, name, hint) for name, hint in hints.items()}
+    marked = {name: hint for name, hint in inspect.get_annotations(pack).items() if "Parameter(" in str(hint)}
+    return {name.lower(): _read_declaration(pack, name, hint) for name, hint in marked.items()}
 
 
 def _read_declaration(pack: ModuleType, name: str, hint: object) -> Setting:
     """Return the setting that an annotated constant declares. Raise InvalidParameter if `--set` could not handle it."""
-    parts = get_args(hint)
+    parts = get_args(_evaluated(pack, name, hint))
     default = getattr(pack, name, None)
-    if len(parts) == 2 and isinstance(parts[1], Parameter) and parts[1].lowest >= 0:
+    if len(parts) == 2 and isinstance(parts[1], Parameter) and _is_well_formed(parts[1]):
         kind, parameter = parts
         if kind is float and isinstance(default, int | float):
             return Setting(name.lower(), parameter, float(default))
-        if kind in (int, tuple[int, ...]) and isinstance(default, int | tuple):
+        if kind is int and type(default) is int:
             return Setting(name.lower(), parameter, default)
-    form = f"{name}: Annotated[TYPE, Parameter(...)] = DEFAULT, with the type int, float or tuple[int, ...] and no negative values"
-    raise InvalidParameter(f"{pack.__file__} declares {name} in an unsupported way: write {form}")
+        if kind == tuple[int, ...] and isinstance(default, tuple) and all(type(item) is int for item in default):
+            return Setting(name.lower(), parameter, default)
+    form = f"{name}: Annotated[TYPE, Parameter(UNIT, LOWEST, HIGHEST, MEANING)] = DEFAULT"
+    limits = "with the type int, float or tuple[int, ...], a default of that type, and no negative values"
+    raise InvalidParameter(f"{place_of(pack, name)}: {name} is declared in an unsupported way: write {form}, {limits}")
 
 
-def find_setting(pack: object, scenario: str, name: str) -> Setting:
+def _evaluated(pack: ModuleType, name: str, hint: object) -> object:
+    """Return the value of an annotation, which is only text under `from __future__ import annotations`."""
+    holder = ModuleType(pack.__name__)
+    holder.__annotations__ = {name: hint}
+    try:
+        return get_type_hints(holder, vars(pack), include_extras=True)[name]
+    except Exception as error:  # The annotation is the script's code, but no traceback shows its line.
+        raise InvalidParameter(f"{place_of(pack, name)}: {type(error).__name__}: {error}") from error
+
+
+def _is_well_formed(parameter: Parameter) -> bool:
+    has_texts = all(isinstance(text, str) for text in (parameter.unit, parameter.meaning))
+    has_numbers = all(isinstance(bound, int | float) for bound in (parameter.lowest, parameter.highest))
+    return has_texts and has_numbers and 0 <= parameter.lowest <= parameter.highest
+
+
+def find_setting(pack: ModuleType, scenario: str, name: str) -> Setting:
     """Return the parameter that a user means by `name`, in any case. Raise InvalidParameter if the scenario has none of that name."""
     settings = declared(pack)
     wanted = name.strip().lower().replace("-", "_")
     if wanted in settings:
         return settings[wanted]
     similar = "".join(f"try {each}, or " for each in difflib.get_close_matches(wanted, settings, n=1))
-    raise InvalidParameter(f"scenario {scenario} has no parameter {name!r}: {similar}list them with shardnet scenario list {scenario}")
-
-
-def configured(pack: Any, values: Mapping[str, Value]) -> Any:
-    """Return a scenario's module with `values` in place of its defaults. Raise InvalidParameter if its `check` function rejects them.
-
-    The values go into a separate copy of the module, so they never affect another run.
-    """
-    if values:
-        constants = {name.lower(): name for name in inspect.get_annotations(pack)}
-        spec = pack.__spec__
-        pack = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(pack)
-        for name, value in values.items():
-            setattr(pack, constants[name], value)
-    if declared(pack) and hasattr(pack, "check"):
-        pack.check()
-    return pack
+    command = f"shardnet scenario list {shell_word(scenario)}"
+    raise InvalidParameter(f"scenario {scenario} has no parameter {name!r}: {similar}list them with {command}")

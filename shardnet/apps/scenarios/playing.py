@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from pathlib import Path
 from random import Random
 
 from eth_account import Account as Keys
@@ -17,9 +18,9 @@ from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.books import Books, is_sound, summary, with_network
 from shardnet.apps.scenarios.chain import GAS, NotPlayed, ScenarioShard, WrongNetwork
 from shardnet.apps.scenarios.contracts import COINS
-from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
-from shardnet.apps.scenarios.parameters import Value, configured, declared
+from shardnet.apps.scenarios.parameters import Value, declared
 from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.script import Script, built_in
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage, fund, no_key
 from shardnet.client.api.parameters import get_parameters
 from shardnet.client.api.reading import parse
@@ -55,6 +56,8 @@ class PlayOptions:
     """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
     parameters: Mapping[str, Value] = field(default_factory=dict)
     """Values that replace the defaults of the scenario's parameters, by name. `parameters.Setting.parse` validates a user's text."""
+    script: Script | None = None
+    """The script to run. By default it is the built-in scenario `name`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,9 +131,10 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
 
     Several copies of the scenario may run in parallel. Only the first copy reports its progress.
     """
-    if options.load and options.name in OF_NETWORK:
+    script = options.script or built_in(options.name)
+    if options.load and script.measures_network:
         raise WrongNetwork(f"scenario {options.name} measures the whole network, so parallel copies would distort it: leave out --load")
-    pack = configured(load(options.name), options.parameters)
+    script = script.configured(options.parameters)
     first_client = client()
     network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(parse("shard_getNetwork", network, NetworkSize).shard_count)
@@ -139,7 +143,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
         raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet start")
     needed = rules_of(first.ask("eth_getBlockByNumber", "latest", False)).prices.enough_for(GAS)
-    if options.name in OF_CONTRACTS and get_parameters(first.rpc).gas_limit < needed:
+    if not script.measures_network and get_parameters(first.rpc).gas_limit < needed:
         raise WrongNetwork(
             f"the block gas limit is below the {needed:,} gas that this scenario's contracts need: start another network with {START}"
         )
@@ -152,26 +156,28 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     stages: list[Stage] = []
     for number in range(max(1, options.load * count)):
         connection = first_client if number == 0 else client()
-        place = (count, pack.SHARDS, keccak256(salt + b"%d" % number), options.seconds_max, number % count)
-        lot = Random(f"{options.name} {options.seed}")
+        place = (count, script.shards, keccak256(salt + b"%d" % number), options.seconds_max, number % count)
+        # A file makes the same choices from whichever folder it is run, and so does a copy of a built-in scenario.
+        lot = Random(f"{Path(options.name).stem} {options.seed}")
         stages.append(Stage(connection, *place, lot, tell if number == 0 else lambda sentence: None))
         stages[-1].validator_key = options.validator_key
         stages[-1].agrees = options.agrees
-    casts = [pack.cast(stage) for stage in stages]
+        stages[-1].project = script.project
+    casts = [script.cast(stage) for stage in stages]
     actors = sum(len(stage.actors) for stage in stages)
     who = "1 actor gets" if actors == 1 else f"{actors} actors get"
     tell(f"{who} {ACTOR_COINS // COIN} coins on each shard that they use.")
     fund(stages, payer, ACTOR_COINS)
 
     def play(number: int) -> tuple[Story, dict[str, Accounts]]:
-        return _play(pack.play, stages[number], casts[number])
+        return _play(script.play, stages[number], casts[number])
 
     if len(stages) == 1:
         plays = [play(0)]
     else:
         with ThreadPoolExecutor(THREADS_MAX) as threads:
             plays = list(threads.map(play, range(len(stages))))
-    values = {name: setting.show(setting.default) for name, setting in declared(pack).items()}
+    values = {name: setting.show(setting.default) for name, setting in declared(script.module).items()}
     return _outcome(options.name, plays, stages, values)
 
 
@@ -213,17 +219,17 @@ def _describe_mismatch(name: str, error: int, money: str) -> str:
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:
-    """Withdraw all coins and tokens that contracts owe to the scenario's participants. Raise NotPlayed if a withdrawal fails.
+    """Withdraw all coins and tokens that bundled contracts owe to the scenario's participants. Raise NotPlayed if a withdrawal fails.
 
     A payee that is a contract cannot send transactions, so the account `hand` withdraws on its behalf.
     """
-    monies: tuple[str | Contract, ...] = (COINS, *(contract for contract in stage.contracts if contract.name == "token"))
+    monies: tuple[str | Contract, ...] = (COINS, *(contract for contract in stage.contracts if contract.is_currency))
     stage.together(_earnings(stage, hand, monies))
-    splits = [contract for contract in stage.contracts if contract.name == "split"]
+    splits = [contract for contract in stage.contracts if contract.is_bundled and contract.name == "split"]
     for shard in _shards(stage):
         for split in splits if stage.number(shard) != stage.number(HOME) else ():
             if stage.chain(shard).balances([split.address])[0]:
-                stage.arrival(hand.calls(split, "sendHome", COINS, shard=shard).hash)
+                hand.calls(split, "sendHome", COINS, shard=shard)
     stage.together(
         _who(payee, hand).plans(split, "withdraw", payee, money, payee, shard=HOME)
         for split in splits
@@ -247,7 +253,7 @@ def _shards(stage: Stage) -> list[int]:
 
 def _earnings(stage: Stage, hand: Actor, monies: tuple[str | Contract, ...]) -> Iterator[Order]:
     """Build, but do not send, a withdrawal transaction for every amount that a contract owes to a participant."""
-    for contract in (contract for contract in stage.contracts if "owed" in contract.artefact.methods):
+    for contract in (contract for contract in stage.contracts if contract.is_bundled and "owed" in contract.artefact.methods):
         for shard in _shards(stage):
             for payee in stage.parties:
                 for money in monies:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from types import UnionType
 
+from primitives.errors import UserError
 from shardnet.apps.scenarios.account import Accounts
 
 Cell = int | str | None
@@ -21,6 +23,13 @@ class Table:
     columns: tuple[str, ...]
     rows: Sequence[tuple[Cell, ...]]
     title: str = ""
+
+    def __post_init__(self) -> None:
+        if not (_is_list_of(self.columns, str) and _is_list_of(self.rows, tuple | list) and isinstance(self.title, str)):
+            raise UserError('a table takes column names and a list of rows: write it as in Table(("buyer", "paid"), [("Ida", COIN)])')
+        for row in self.rows:
+            if len(row) != len(self.columns) or not _is_list_of(row, int | str | None):
+                raise UserError(f"the row {row!r} does not fit its table: give each column an integer amount in wei, a string or None")
 
     def lines(self) -> list[str]:
         """Return the table as aligned lines of text, with amounts in coins."""
@@ -48,6 +57,14 @@ class Story:
     notes: Sequence[str] = field(default_factory=tuple)
     others: Accounts = field(default_factory=dict)
     """Income and spending, in wei, of the treasury, stakers and others outside the scenario. Empty unless it studies the network itself."""
+
+    def __post_init__(self) -> None:
+        if not (_is_list_of(self.tables, Table) and isinstance(self.lesson, str) and _is_list_of(self.notes, str)):
+            raise UserError('a story takes a list of tables, a conclusion and a list of notes: write it as in Story([table], "Text.", [])')
+
+
+def _is_list_of(items: object, kind: type | UnionType) -> bool:
+    return isinstance(items, list | tuple) and all(isinstance(item, kind) for item in items)
 
 
 def show_bp(basis_points: int) -> str:

@@ -1,12 +1,15 @@
-"""`shardnet scenario`: runs example revenue models on a live network."""
+"""`shardnet scenario`: runs a built-in revenue model, or a user's own, on a live network."""
 
 from __future__ import annotations
 
+import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext, redirect_stdout
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING
 
 import click
@@ -18,30 +21,32 @@ from shardnet.cli.options import as_json, key_option, on_network, open_client, p
 
 if TYPE_CHECKING:
     from shardnet.apps.scenarios.playing import Outcome, PlayOptions
+    from shardnet.apps.scenarios.script import Script
     from shardnet.client.rpc import BatchClient
 
 FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 ALL = "all"
 LOAD_MAX = 16
 """Largest value of the --load option."""
+_UNBOOKED = "hint: book every payment of your own contracts with a Paid or Moved event, or with stage.record, and withdraw what they owe"
 
 
 @click.group(epilog="Example: shardnet scenario run art")
 def scenario() -> None:
-    """Run example business models (scenarios) on a live network, and check that the money adds up."""
+    """Run business models (scenarios) on a live network, and check that the money adds up."""
 
 
 @scenario.command("list", epilog="Example: shardnet scenario list art")
 @click.argument("name", required=False)
 @as_json
 def list_scenarios(name: str | None, as_json: bool) -> None:
-    """List the scenarios, or the parameters of the scenario NAME."""
+    """List the built-in scenarios, or the parameters of NAME, which is one of them or your own .py file."""
     from shardnet.apps.scenarios.packs import NAMES
     from shardnet.cli.apps.scenario_parameters import list_parameters
 
     if name is not None:
-        _require_scenario(name, or_all=False)
-        list_parameters(name, as_json)
+        with _open_script(name, or_all=False) as script:
+            list_parameters(script, as_json)
     elif as_json:
         print_json([{"name": name, "shows": shows} for name, shows in NAMES.items()])
     else:
@@ -90,7 +95,9 @@ def run(
     rpc: str | None,
     as_json: bool,
 ) -> int:
-    """Run the scenario NAME, or all of them.
+    """Run the scenario NAME, which is a built-in scenario, all of them, or your own .py file.
+
+    A file can deploy the contracts that are compiled in the current folder.
 
     The last line says whether all balances match the payments. If not, the exit code is 1.
     """
@@ -99,36 +106,48 @@ def run(
     from shardnet.cli.apps.scenario_parameters import parse_changes
     from shardnet.client.staking.requests import validator_key
 
-    _require_scenario(name, or_all=True)
     if name == ALL and (changes or compared):
         raise InvalidConfig("--set" if changes else "--compare", "parameters belong to one scenario: give its name instead of all")
     if (table or chart) and not compared:
         raise InvalidConfig("--csv" if table else "--chart", "this option saves a comparison: add --compare NAME=VALUE,VALUE")
     options = PlayOptions(
-        name=name,
-        key=key,
-        seed=seed,
-        load=load or 0,
-        seconds_max=timeout,
-        validator_key=partial(validator_key, data_dir),
-        parameters=parse_changes(name, changes),
+        name=name, key=key, seed=seed, load=load or 0, seconds_max=timeout, validator_key=partial(validator_key, data_dir)
     )
     player = _Player(partial(open_client, data_dir, node, rpc), yes, as_json)
-    if compared:
-        adds_up = compare(player.play, options, compared, table=table, chart=chart, as_json=as_json).adds_up
-    elif name == ALL:
-        adds_up = player.report_all(options)
-    else:
-        adds_up = player.report(options)
+    if name == ALL:
+        return 0 if player.report_all(options) else 1
+    with _open_script(name, or_all=True) as script:
+        options = replace(options, script=script, parameters=parse_changes(script, changes))
+        if compared:
+            adds_up = compare(player.play, script, options, compared, table=table, chart=chart, as_json=as_json).adds_up
+        else:
+            adds_up = player.report(options)
+    if not adds_up and script.project is not None:
+        click.echo(_UNBOOKED, err=True)
     return 0 if adds_up else 1
 
 
-def _require_scenario(name: str, *, or_all: bool) -> None:
+@contextmanager
+def _open_script(name: str, *, or_all: bool) -> Iterator[Script]:
+    """Yield the built-in scenario or the file called `name`. Within the block, an error in the file's code is reported with its line."""
     from shardnet.apps.scenarios.packs import NAMES
+    from shardnet.apps.scenarios.project import Project
+    from shardnet.apps.scenarios.script import Script, built_in
+    from shardnet.testing.user_files import blaming, load_file
 
-    if name not in NAMES and not (or_all and name == ALL):
-        choices = ", ".join(NAMES) + (", or all" if or_all else "")
-        raise click.BadParameter(f"there is no scenario {name!r}: choose one of {choices}", param_hint="'NAME'")
+    def load() -> ModuleType:
+        with redirect_stdout(sys.stderr):
+            return load_file(Path(name))
+
+    if name in NAMES:
+        yield built_in(name)
+    elif name.endswith(".py"):
+        project = Project(Path(), lambda sentence: click.echo(f"warning: {sentence}", err=True))
+        with blaming(Path(name)):
+            yield Script(name, load(), load, project)
+    else:
+        choices = ", ".join([*NAMES, ALL] if or_all else NAMES)
+        raise click.BadParameter(f"there is no scenario {name!r}: choose one of {choices}, or give a .py file", param_hint="'NAME'")
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,7 +177,9 @@ class _Player:
             announce()
             click.echo(f"{time.monotonic() - started:6.1f} s  {printable(sentence)}", err=self.as_json)
 
-        return perform(self.client, replace(options, agrees=agrees), tell)
+        # A `print` in a user's file must not end up in the JSON.
+        with redirect_stdout(sys.stderr) if self.as_json else nullcontext():
+            return perform(self.client, replace(options, agrees=agrees), tell)
 
     def report(self, options: PlayOptions, heading: str = "") -> bool:
         """Run a scenario and print its report. Return whether its accounts add up."""

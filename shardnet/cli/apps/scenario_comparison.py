@@ -14,6 +14,7 @@ from shardnet.apps.scenarios.comparison import Comparison, Results
 from shardnet.apps.scenarios.parameters import AMOUNT_UNITS, Setting, Value
 from shardnet.apps.scenarios.playing import Outcome, PlayOptions
 from shardnet.apps.scenarios.report import COIN
+from shardnet.apps.scenarios.script import Script
 from shardnet.cli.apps.scenario_parameters import parse_comparison
 from shardnet.cli.options import print_json
 from shardnet.cli.staking.chart import Axis, Lines, draw_chart, number_axis, require_svg_name
@@ -23,10 +24,10 @@ Play = Callable[[PlayOptions, str], Outcome]
 
 
 def compare(
-    play: Play, options: PlayOptions, assignments: Sequence[str], *, table: Path | None, chart: Path | None, as_json: bool
+    play: Play, script: Script, options: PlayOptions, assignments: Sequence[str], *, table: Path | None, chart: Path | None, as_json: bool
 ) -> Comparison:
     """Run the comparison that the --compare `assignments` describe, print it, and write the CSV file and the chart if they are given."""
-    setting, values = parse_comparison(options.name, assignments, dict(options.parameters))
+    setting, values = parse_comparison(script, assignments, dict(options.parameters))
     _check_files(table, chart)
     outcomes: dict[Value, Outcome] = {}
     for value in values:

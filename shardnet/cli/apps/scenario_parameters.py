@@ -7,21 +7,22 @@ from collections.abc import Sequence
 import click
 
 from primitives.errors import InvalidConfig
-from shardnet.apps.scenarios.packs import OF_NETWORK, load
-from shardnet.apps.scenarios.parameters import Setting, Value, configured, declared, find_setting
+from shardnet.apps.scenarios.parameters import Setting, Value, declared, find_setting
 from shardnet.apps.scenarios.report import Cell, Table
+from shardnet.apps.scenarios.script import Script
 from shardnet.cli.options import print_json
+from shardnet.client.hints import shell_word
 
 COMPARED_VALUES_MAX = 8
 
 
-def list_parameters(scenario: str, as_json: bool) -> None:
+def list_parameters(script: Script, as_json: bool) -> None:
     """Print the name, default, range, unit and meaning of each parameter of a scenario."""
-    settings = declared(load(scenario)).values()
+    settings = declared(script.module).values()
     if as_json:
         print_json([_as_data(setting) for setting in settings])
     elif not settings:
-        click.echo(f"Scenario {scenario} declares no parameters.")
+        click.echo(f"Scenario {script.name} declares no parameters.")
     else:
         rows: list[tuple[Cell, ...]] = [
             (each.name, each.show(each.default), each.range, each.parameter.unit, each.parameter.meaning) for each in settings
@@ -41,36 +42,37 @@ def _as_data(setting: Setting) -> dict[str, str]:
     }
 
 
-def parse_changes(scenario: str, assignments: Sequence[str]) -> dict[str, Value]:
+def parse_changes(script: Script, assignments: Sequence[str]) -> dict[str, Value]:
     """Return the values of the --set options by parameter name. Raise a UserError if any of them is invalid."""
     changes: dict[str, Value] = {}
     for assignment in assignments:
-        setting, text = _split(scenario, "--set", assignment, "NAME=VALUE")
+        setting, text = _split(script, "--set", assignment, "NAME=VALUE")
         if setting.name in changes:
             raise InvalidConfig("--set", f"{setting.name} is set twice: keep one value, or use --compare to try several")
         changes[setting.name] = setting.parse(text)
     return changes
 
 
-def parse_comparison(scenario: str, assignments: Sequence[str], changes: dict[str, Value]) -> tuple[Setting, list[Value]]:
+def parse_comparison(script: Script, assignments: Sequence[str], changes: dict[str, Value]) -> tuple[Setting, list[Value]]:
     """Return the parameter and the values of --compare. Raise a UserError unless the scenario can run with every value."""
-    if scenario in OF_NETWORK:
-        raise InvalidConfig("--compare", f"each run of {scenario} changes the network for the next: use --set on a new network instead")
+    if script.measures_network:
+        raise InvalidConfig("--compare", f"each run of {script.name} changes the network for the next: use --set on a new network instead")
     if len(assignments) > 1:
         raise InvalidConfig("--compare", "only one parameter can be compared at a time: fix the others with --set")
-    setting, text = _split(scenario, "--compare", assignments[0], "NAME=VALUE,VALUE")
+    setting, text = _split(script, "--compare", assignments[0], "NAME=VALUE,VALUE")
     if setting.name in changes:
         raise InvalidConfig("--compare", f"{setting.name} is also given to --set: remove it there")
     values = list(dict.fromkeys(setting.parse(item) for item in text.split(",")))
     if not 2 <= len(values) <= COMPARED_VALUES_MAX:
         raise InvalidConfig("--compare", f"give 2 to {COMPARED_VALUES_MAX} different values of {setting.name}, separated by commas")
     for value in values:
-        configured(load(scenario), changes | {setting.name: value})
+        script.configured(changes | {setting.name: value})
     return setting, values
 
 
-def _split(scenario: str, option: str, assignment: str, form: str) -> tuple[Setting, str]:
+def _split(script: Script, option: str, assignment: str, form: str) -> tuple[Setting, str]:
     name, equals, text = assignment.partition("=")
     if not equals:
-        raise InvalidConfig(option, f"{assignment!r} has no value: write {form}, with a name from shardnet scenario list {scenario}")
-    return find_setting(load(scenario), scenario, name), text
+        command = f"shardnet scenario list {shell_word(script.name)}"
+        raise InvalidConfig(option, f"{assignment!r} has no value: write {form}, with a name from {command}")
+    return find_setting(script.module, script.name, name), text

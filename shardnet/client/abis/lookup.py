@@ -55,12 +55,21 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
     return found[0]
 
 
+def has_contract(name: str, folder: Path) -> bool:
+    """Return whether the project in `folder` has a build or a source file of the contract `name`."""
+    return _has_source(name, folder) or bool(_named(name, (), folder))
+
+
+def _has_source(name: str, folder: Path) -> bool:
+    patterns = [f"{name}.*", *(f"{place}/**/{name}.*" for place in _SOURCE_FOLDERS)]
+    return any(path.suffix in (".sol", ".vy", ".json") for pattern in patterns for path in folder.glob(pattern))
+
+
 def _from_library(name: str, folder: Path) -> Contract:
     """Return the library contract `name`, which the project's build folders lack. Raise NotDeployable if the user may mean another."""
     problem = f"{folder.absolute()} has no contract {name} in its build folders, such as out/ or artifacts/"
     remedy = "compile the project, or give the path of the artifact"
-    patterns = [f"{name}.*", *(f"{place}/**/{name}.*" for place in _SOURCE_FOLDERS)]
-    if any(path.suffix in (".sol", ".vy", ".json") for pattern in patterns for path in folder.glob(pattern)):
+    if _has_source(name, folder):
         raise NotDeployable(printable(f"{problem}: {remedy}"))
     if file := library.library_file(name):
         return read_file(library.FOLDER / f"{file}.json")[0]

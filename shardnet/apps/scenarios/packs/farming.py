@@ -9,11 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Annotated
 
-from shardnet.apps.scenarios.contracts import COINS
-from shardnet.apps.scenarios.parameters import Parameter
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
-from shardnet.apps.scenarios.stage import Actor, Contract, Stage
-from shardnet.client.format import coins_text, round_coins
+from shardnet.client.format import round_coins
+from shardnet.scenario import COIN, COINS, Actor, Cell, Contract, Parameter, Stage, Story, Table, coins_text, show_bp
 
 SHARDS = 1
 PROVIDERS: Annotated[int, Parameter("providers", 2, 8, "Liquidity providers, of whom one joins in each round")] = 4

@@ -11,13 +11,11 @@ from typing import Annotated
 from shardnet.apps.scenarios import crowd
 from shardnet.apps.scenarios.crowd import Crowd, Sent, block_scale, raise_fees, require_funds, require_small_blocks
 from shardnet.apps.scenarios.epochs import Epochs, Fee, Period
-from shardnet.apps.scenarios.parameters import Parameter
-from shardnet.apps.scenarios.report import Cell, Story, Table
 from shardnet.apps.scenarios.rising_fee import RisingFee
-from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.client.api.staking import get_stakes
-from shardnet.client.format import counted
+from shardnet.scenario import Actor, Cell, Parameter, Stage, Story, Table, counted
 
+MEASURES_NETWORK = True
 SHARDS = 2
 BUSY = 0
 QUIET = 1

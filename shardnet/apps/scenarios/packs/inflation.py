@@ -20,15 +20,13 @@ from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.crowd import PER_BLOCK, Crowd, block_scale, raise_fees, require_funds, require_small_blocks
 from shardnet.apps.scenarios.epochs import Epochs, Period
 from shardnet.apps.scenarios.packs.fees import BUSY
-from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
-from shardnet.apps.scenarios.report import Cell, Story, Table, show_bp
 from shardnet.apps.scenarios.rising_fee import RisingFee
-from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of
 from shardnet.client.api.parameters import get_economy_parameters
 from shardnet.client.api.staking import get_proposals, get_stakes
-from shardnet.client.format import counted
+from shardnet.scenario import Actor, Cell, InvalidParameter, Parameter, Stage, Story, Table, counted, show_bp
 
+MEASURES_NETWORK = True
 SHARDS = 1
 PAYERS = 30
 MORE: Annotated[int, Parameter("basis points", 0, 9_000, "Share of fees that the validators vote to burn")] = 9000

@@ -23,15 +23,13 @@ from shardnet.apps.scenarios.chain import WrongNetwork
 from shardnet.apps.scenarios.crowd import START, require_small_blocks
 from shardnet.apps.scenarios.delegating import Delegators
 from shardnet.apps.scenarios.epochs import Epochs, Period
-from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
-from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.apps.scenarios.validators import instruct, key_of
 from shardnet.client.api.economy import get_validator_rewards
 from shardnet.client.api.parameters import get_economy_parameters, get_parameters
 from shardnet.client.api.staking import get_stakes
-from shardnet.client.format import coins_text
+from shardnet.scenario import COIN, Actor, Cell, InvalidParameter, Parameter, Stage, Story, Table, coins_text, show_bp
 
+MEASURES_NETWORK = True
 SHARDS = 2
 ADA = 0
 """Index of the first validator that users delegate to."""

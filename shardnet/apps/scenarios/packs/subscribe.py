@@ -8,12 +8,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from shardnet.apps.scenarios.contracts import COINS
-from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
-from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 from shardnet.apps.scenarios.vouchers import sign
-from shardnet.client.format import coins_text, counted
+from shardnet.scenario import COIN, COINS, Actor, Cell, Contract, InvalidParameter, Parameter, Stage, Story, Table, coins_text, counted
 
 SHARDS = 1
 MONTHLY_PRICE: Annotated[int, Parameter("coins", COIN // 1_000, 5 * COIN, "Price of a month with unlimited calls")] = COIN // 4

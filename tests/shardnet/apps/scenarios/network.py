@@ -14,7 +14,6 @@ from shard.views import CallRequest, big
 from shardnet.client.rpc import CallRefused
 from tests.shard.contracts.kit.world import LaterShard, header_of
 from tests.shard.engine.support import key
-from tests.shardnet import message_results as results
 from tests.shardnet.beacon_results import parameters_result
 
 PAYER = "0x" + key(0).secret.hex()
@@ -58,7 +57,7 @@ class Network:
 
     def __init__(self, shards=2):
         self.chains = [Chain(number, shards) for number in range(shards)]
-        self.lives, self.halted = {}, set()
+        self.halted = set()
         """`halted` holds the shards that no longer accept transactions."""
         self._lock = Lock()
 
@@ -132,19 +131,7 @@ class Network:
         outcome, sent = chain.run(lambda block: block.apply(transaction, sender))
         assert outcome.hash == transaction.hash
         chain.transactions[_hex(outcome.hash)] = {"from": _hex(sender), "input": _hex(transaction.data)}
-        self.lives[_hex(outcome.hash)] = results.transaction(*map(self._deliver, sent))
+        while sent:
+            message = sent.pop(0)
+            sent += self.chains[message.destination].run(lambda block, message=message: block.deliver(message))[1]
         return _hex(outcome.hash)
-
-    def _deliver(self, receipt):
-        outcome, sent = self.chains[receipt.destination].run(lambda block: block.deliver(receipt))
-        returned = [self._deliver(each) for each in sent]
-        return results.message(
-            source=hex(receipt.source),
-            destination=hex(receipt.destination),
-            returned=returned[-1] if returned else None,
-            delivery=results.delivery(transactionHash=_hex(outcome.hash), status=hex(outcome.status)),
-            callback=results.callback() if returned else None,
-        )
-
-    def shard_getCrossShardTransaction(self, chain, name):  # noqa: N802
-        return self.lives[name]

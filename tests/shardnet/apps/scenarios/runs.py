@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from shardnet.apps.scenarios.playing import Outcome, PlayOptions, perform
+from shardnet.apps.scenarios.script import built_in
 from shardnet.cli.apps.scenario_parameters import parse_changes
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
@@ -26,7 +27,7 @@ class Run:
 def run_scenario(name, *assignments, shards=2):
     """Run a scenario with the given values of --set, and require that its accounts add up."""
     network, told = Network(shards), []
-    outcome = perform(lambda: network, PlayOptions(name, PAYER, parameters=parse_changes(name, assignments)), told.append)
+    outcome = perform(lambda: network, PlayOptions(name, PAYER, parameters=parse_changes(built_in(name), assignments)), told.append)
     text = "\n".join([*told, *outcome.lines()])
     assert outcome.adds_up, text
     return Run(outcome, network, text)

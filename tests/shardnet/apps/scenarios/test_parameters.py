@@ -112,7 +112,7 @@ def test_float_parameter_accepts_fractions_even_if_its_default_is_written_as_an_
     ],
 )
 def test_unsupported_declaration_gets_one_sentence(line):
-    with pytest.raises(InvalidParameter, match=r"mine\.py declares X in an unsupported way"):
+    with pytest.raises(InvalidParameter, match=r"mine\.py: X is declared in an unsupported way"):
         _declare(line)
 
 

@@ -2,8 +2,9 @@
 
 import pytest
 
-from shardnet.apps.scenarios.packs import NAMES, OF_CONTRACTS, load
+from shardnet.apps.scenarios.packs import NAMES, OF_CONTRACTS
 from shardnet.apps.scenarios.parameters import declared
+from shardnet.apps.scenarios.script import built_in
 from tests.shardnet.apps.scenarios.runs import run_scenario
 
 
@@ -15,7 +16,12 @@ def ends(setting):
     return [lowest, highest]
 
 
-CASES = [(name, f"{each.name}={each.show(end)}") for name in OF_CONTRACTS for each in declared(load(name)).values() for end in ends(each)]
+CASES = [
+    (name, f"{each.name}={each.show(end)}")
+    for name in OF_CONTRACTS
+    for each in declared(built_in(name).module).values()
+    for end in ends(each)
+]
 
 
 @pytest.mark.release
@@ -27,5 +33,5 @@ def test_scenario_reports_a_result_at_each_end_of_a_range(name, assignment):
 
 @pytest.mark.parametrize("name", NAMES)
 def test_every_default_is_within_its_range(name):
-    for setting in declared(load(name)).values():
+    for setting in declared(built_in(name).module).values():
         assert setting.parse(setting.show(setting.default)) == setting.default

@@ -1,6 +1,7 @@
 """Every wait of a scenario ends, also on a network that keeps making blocks and epochs but never does what the scenario waits for."""
 
 import ast
+import math
 import sys
 import traceback
 from collections import Counter
@@ -11,15 +12,18 @@ from types import SimpleNamespace
 import pytest
 
 from primitives.parameters import Parameters
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.executor.blocks.terms import adjusted_base_fee
 from shardnet.apps import scenarios
 from shardnet.apps.scenarios import crowd
-from shardnet.apps.scenarios.chain import NotPlayed, ScenarioShard
+from shardnet.apps.scenarios.chain import Message, NotPlayed, Receipt, ScenarioShard
 from shardnet.apps.scenarios.delegating import Delegators
 from shardnet.apps.scenarios.epochs import Epochs
+from shardnet.apps.scenarios.messages import follow
 from shardnet.apps.scenarios.packs import fees, inflation, staking
 from shardnet.apps.scenarios.stage import Stage
 from shardnet.apps.scenarios.validators import instruct, stakes
+from shardnet.scenario import Table
 from tests.shardnet.beacon_results import ROOT, head_result, parameters_result
 from tests.shardnet.network_results import network_result
 from tests.shardnet.staking_results import delegation, proposal, stakes_result
@@ -83,7 +87,7 @@ class Network:
             "eth_getBalance": "0x0",
             "eth_getBlockByNumber": {"number": height, "baseFeePerGas": hex(self.fees[shard]), "timestamp": "0x0"},
             "shard_getNetwork": network_result(),
-            "shard_getCrossShardTransaction": None,
+            "eth_getTransactionReceipt": None,
             "beacon_getHead": head_result(number=hex(self.heights[BEACON]), epoch=hex(self.heights[BEACON] // 4), crosslinks=links),
             "beacon_getCrosslinks": [],
             "beacon_getParameters": PARAMETERS | {"gasLimit": hex(self.gas_limit)},
@@ -128,6 +132,17 @@ def settle(stage):
     Delegators(stage, {actor: 0}).settle([actor])
 
 
+def follow_message(stage):
+    follow(None, dict(enumerate(stage.chains)), 2, Receipt(ROOT, 1, 0, (), (Message(ROOT, 1),)), 10)
+
+
+def follow_endless_replies(stage):
+    sent = {"address": "0x" + OUTBOX.hex(), "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), ROOT, "0x01"], "data": "0x"}
+    delivery = dict.fromkeys(("status", "blockNumber", "gasUsed", "effectiveGasPrice"), "0x1") | {"transactionHash": ROOT, "logs": [sent]}
+    stage.chain(1).ask = lambda method, id: stage.chain(1).pause(math.inf, "") or delivery
+    follow_message(stage)
+
+
 CASES = [
     ("crowd.pay", play_fees, {"payments_max": 12}, "does not fill the blocks of shard 0 enough to raise the base fee"),
     ("crowd.pay", pay_until_epoch, {"payments_max": 0}, "has mined none of the pending payments"),
@@ -137,7 +152,8 @@ CASES = [
     ("epochs.wait_for", Epochs, {"halted": [BEACON]}, "sees no new epoch"),
     ("epochs._await_crosslinks", Epochs, {"has_crosslinks": False, "heights": [1, 1, 1]}, "waits for the beacon chain"),
     ("inflation._epochs_without_proposal", lambda stage: inflation.play(stage, {}), {}, "another proposal"),
-    ("stage.arrival", lambda stage: stage.arrival("0x"), {}, "waits for a message"),
+    ("messages.follow", follow_message, {}, "shard 1 waits for a message"),
+    ("messages.follow", follow_endless_replies, {}, "shard 1 keeps sending messages"),
     ("stage.wait", lambda stage: stage.wait(5), {}, "makes no blocks"),
     ("staking._slash", staking._slash, {}, "waits for the beacon chain"),
     ("validators.instruct_all", lambda stage: instruct(stage, 0, "VOTE"), {}, "waits for the beacon chain"),
@@ -189,7 +205,7 @@ def test_crowd_reaches_its_fee_cap_and_the_fee_falls_after_it_splits(network, st
     network.fees = [fee, fee]
     monkeypatch.setattr(fees, "PER_BLOCK", per_block)
     monkeypatch.setattr(Epochs, "close", lambda epochs: SimpleNamespace(fees=[], flow=lambda name: 0, accounts=lambda stage: {}))
-    monkeypatch.setattr(fees, "_proposers", lambda stage, period: None)
+    monkeypatch.setattr(fees, "_proposers", lambda stage, period: Table((), []))
     seen = []
     stage.tell = lambda sentence: seen.append(network.fees[0])
     play_fees(stage)

@@ -8,9 +8,9 @@ import pytest
 from primitives.parameters import Parameters
 from shardnet.apps.scenarios.chain import ScenarioShard, WrongNetwork
 from shardnet.apps.scenarios.epochs import Epochs, Fee
-from shardnet.apps.scenarios.packs import fees
-from shardnet.apps.scenarios.parameters import configured
+from shardnet.apps.scenarios.script import built_in
 from shardnet.apps.scenarios.stage import Stage
+from shardnet.scenario import Table
 from tests.shardnet.apps.scenarios.test_waits import simulated_network
 from tests.shardnet.beacon_results import parameters_result
 
@@ -26,10 +26,10 @@ def play(monkeypatch, shards, values):
         paid.extend([Fee(str(len(paid) + i), each.to, chain.shard, block, 1, base, base, "") for i, each in enumerate(payments)])
         return [each.hash for each in paid[-len(payments) :]]
 
-    pack = configured(fees, values)
+    pack = built_in("fees").configured(values).module
     monkeypatch.setattr(ScenarioShard, "send", send)
     monkeypatch.setattr(Epochs, "close", lambda epochs: SimpleNamespace(fees=paid, flow=lambda name: 0, accounts=lambda stage: {}))
-    monkeypatch.setattr(pack, "_proposers", lambda stage, period: None)
+    monkeypatch.setattr(pack, "_proposers", lambda stage, period: Table((), []))
     stage = Stage(network, shards, 2, b"", 10, 0, Random(1), told.append)
     story = pack.play(stage, pack.cast(stage))
     return " ".join(told), story
@@ -57,4 +57,4 @@ def test_payers_that_could_run_out_of_coins_are_not_funded():
     rules = parameters_result(Parameters(rules_version=3), gasLimit=hex(2_000_000), epochLength=hex(100), idleBlockTimeMs=hex(250))
     stage = SimpleNamespace(chains=[SimpleNamespace(rpc=SimpleNamespace(call=lambda method: rules))])
     with pytest.raises(WrongNetwork, match="could run out of coins"):
-        configured(fees, {"crowd": 10, "per_block": 2.0}).cast(stage)
+        built_in("fees").configured({"crowd": 10, "per_block": 2.0}).cast(stage)

@@ -5,8 +5,8 @@ from random import Random
 import pytest
 
 from shardnet.apps.scenarios.epochs import Epochs, Period
-from shardnet.apps.scenarios.packs import inflation
-from shardnet.apps.scenarios.parameters import InvalidParameter, configured
+from shardnet.apps.scenarios.parameters import InvalidParameter
+from shardnet.apps.scenarios.script import built_in
 from shardnet.apps.scenarios.stage import Stage
 from tests.shardnet.apps.scenarios.test_waits import PAYMENT_GAS, simulated_network
 from tests.shardnet.staking_results import economy_result
@@ -29,7 +29,7 @@ def play(monkeypatch, gas_limit=2_000_000, **values):
         return Period(found, {}, [], 0)
 
     network.sleep = sleep
-    pack = configured(inflation, {"years": 1, **values})
+    pack = built_in("inflation").configured({"years": 1, **values}).module
     monkeypatch.setattr(Epochs, "close", close)
     monkeypatch.setattr(Period, "accounts", lambda period, stage: {})
     monkeypatch.setattr(pack, "_proposal", lambda stage: None)
@@ -62,4 +62,4 @@ def test_report_tells_of_a_vote_without_effect_and_of_fees_that_nobody_can_pay(m
 
 def test_equal_shares_are_rejected():
     with pytest.raises(InvalidParameter, match="more and less are both 5000"):
-        configured(inflation, {"more": 5_000})
+        built_in("inflation").configured({"more": 5_000})

@@ -6,7 +6,8 @@ import pytest
 
 from shardnet.apps.scenarios.epochs import Period
 from shardnet.apps.scenarios.packs import staking
-from shardnet.apps.scenarios.parameters import InvalidParameter, configured
+from shardnet.apps.scenarios.parameters import InvalidParameter
+from shardnet.apps.scenarios.script import built_in
 from tests.shardnet.staking_results import economy_result, stakes_result, validator_stake
 
 
@@ -28,4 +29,4 @@ def test_providers_earn_only_what_delegators_pay_and_lose_the_evidence_reward_to
 
 def test_raise_to_a_lower_commission_is_rejected():
     with pytest.raises(InvalidParameter, match="make high greater than low"):
-        configured(staking, {"low": 700})
+        built_in("staking").configured({"low": 700})
