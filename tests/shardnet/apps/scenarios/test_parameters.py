@@ -9,10 +9,13 @@ from xml.etree import ElementTree
 
 import pytest
 
+from primitives.errors import InvalidConfig
 from shardnet.apps.scenarios.packs import art
 from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter, Setting, declared
 from shardnet.apps.scenarios.report import COIN, Story
+from shardnet.apps.scenarios.script import built_in
 from shardnet.cli.apps import scenario
+from shardnet.cli.apps.scenario_parameters import parse_comparison
 from shardnet.cli.staking.chart import draw_chart, number_axis
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused
@@ -64,6 +67,7 @@ def test_text_report_shows_the_contracts_addresses(network, capsys):
         ("art --set shares=50/40", "add up to 100"),
         ("art --compare shares=50/50,50/40", "add up to 100"),
         ("art --compare royalty_bp=1,x", "royalty_bp cannot be 'x'"),
+        ("art --compare first_price=1,5,2,5", "2 to 8 different values"),
         ("art --compare royalty_bp=1,1", "2 to 8 different values"),
         ("art --compare royalty_bp=1,2,3,4,5,6,7,8,9", "2 to 8 different values"),
         ("art --compare royalty_bp=1,2 --compare first_price=1,2", "one parameter"),
@@ -86,6 +90,29 @@ def test_bad_parameters_get_one_sentence_before_anything_is_sent(network, capsys
     assert advice in said.err
     assert not any(chain.receipts for chain in network.chains)
     assert not any(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    "assignment",
+    [
+        "royalty_bp=500, 1,000",
+        "royalty_bp=500,1,000",
+        "royalty_bp=1,050",
+        "royalty_bp=0, 1,500",
+        "royalty_bp=250,1,500",
+        "royalty_bp=1,500,2,500",
+        "first_price=2,5, 7,25",
+        "first_price=1,05,2",
+    ],
+)
+def test_comma_within_a_compared_number_is_rejected(assignment):
+    with pytest.raises(InvalidConfig, match="may be part of a number"):
+        parse_comparison(built_in("art"), [assignment], {})
+
+
+@pytest.mark.parametrize("text", ["0,500,1500", "0, 1, 500", "250, 1, 500", "100,250,500,1000", "500,100,250", "2500,0,500", "900,500,5"])
+def test_plain_list_of_compared_numbers_is_taken_as_it_stands(text):
+    assert parse_comparison(built_in("art"), [f"royalty_bp={text}"], {})[1] == json.loads(f"[{text}]")
 
 
 def _declare(line):
