@@ -21,7 +21,7 @@ class UserFileError(UserError):
 def load_file(path: Path) -> ModuleType:
     """Run a Python file, and return it as a new module. Raise UserFileError if it cannot be read, or if its code fails.
 
-    The file can import the modules beside it. Its folder goes last on `sys.path`, so that a `token.py` or `node.py` there hides nothing.
+    The file can import the modules beside it. Its folder goes last on `sys.path`, so that it hides no installed module.
     """
     try:
         source = path.read_bytes()
