@@ -2,6 +2,7 @@
 
 - `shardnet.cli`: the `shardnet` command, also run by `python -m shardnet`.
 - `shardnet.apps`: applications that run on a network: bridge, payment channels, rollup and scenarios.
+- `shardnet.scenario`: the names that a scenario's script imports from `shardnet.apps`.
 - `shardnet.cluster`: generates and supervises local networks.
 - `shardnet.dev`: the development network, which runs in one process.
 - `shardnet.simulator`: runs many nodes in one process on simulated time.

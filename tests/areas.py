@@ -98,6 +98,7 @@ AREAS = {
             "shardnet/cli/apps/",
             "shardnet/client/",
             "shardnet/kit/compiled/",
+            "shardnet/scenario.py",
         ),
     ),
     "upgrade": Area(

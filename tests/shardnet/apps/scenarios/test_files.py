@@ -76,7 +76,7 @@ def test_payment_that_the_balances_contradict_does_not_add_up(capsys):
 
 
 @pytest.mark.long
-def test_copy_of_a_built_in_scenario_gives_its_report_and_only_a_file_sees_the_project(capsys):
+def test_copy_of_a_built_in_scenario_gives_its_report_and_the_original_ignores_the_project(capsys):
     shutil.copy(art.__file__, "art.py")
     copied = report(capsys, "art.py")
     write_artifact(Path(), "market", ECHO)

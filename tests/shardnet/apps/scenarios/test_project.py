@@ -14,7 +14,7 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.released.solidity import compile_sources
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.testing.artifacts import TICKETS
+from tests.shardnet.testing.artifacts import ECHO, TICKETS, write_artifact
 
 pytestmark = pytest.mark.long
 
@@ -151,6 +151,12 @@ def test_mistake_with_a_contract_gets_one_sentence_with_its_line(url, capsys, li
     error = json.loads(capsys.readouterr().out)["error"]
     assert error.startswith("mine.py, line 8: ")
     assert [part for part in parts if part not in error] == [], error
+
+
+def test_hardhat_build_goes_before_the_library_contract_of_its_name(url, capsys):
+    write_artifact(Path(), "meter", ECHO, tool="hardhat")
+    assert play(url, 'stage.deploy(ida, "meter")', 'stage.deploy(ida, "kit/meter_v2", 60)') == 0
+    assert [each["source"] for each in json.loads(capsys.readouterr().out)["contracts"]] == ["meter", "meter_v2.vy"]
 
 
 def test_stale_build_is_rejected(url, capsys):
