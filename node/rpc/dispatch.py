@@ -12,7 +12,7 @@ import msgspec
 import trio
 
 from node.executors.rebuild_time import BatchDeadline
-from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method
+from node.rpc.context import CHARGE, CLIENT_USAGE, USER_AGENT, Context, Method
 from node.rpc.dialects import DIALECT, Dialect, advise_on_code_size, choose_dialect, in_dialect
 from node.rpc.errors import (
     BATCH_PAUSED,
@@ -208,6 +208,7 @@ class Dispatcher:
         `charge` is a callback that counts the request's cost against the client's rate limit. It may raise `RateLimitError`.
         """
         has_controls = self._context.backend.genesis.parameters.developer_controls
+        CHARGE.set(charge)
         IS_LENIENT.set(has_controls)
         DIALECT.set(choose_dialect(USER_AGENT.get(), is_anvil=self._context.is_anvil) if has_controls else Dialect.GETH)
         commas = body.count(b",")

@@ -210,6 +210,14 @@ TEST_SEND_WAIT_SECONDS_MAX = 5.0
 """Longest wait of dev_sendTestTransaction for the same account's earlier requests. The request then gets -32005, and sends nothing."""
 MESSAGES_PER_TRANSACTION_MAX = 64
 """Maximum number of cross-shard messages that shard_getCrossShardTransaction reports for one transaction."""
+OUTCOME_MESSAGES_MAX = 1024
+"""Maximum number of messages that shard_getOutcome checks. It lists their children as unchecked."""
+OUTCOME_BYTES_MAX = 1024 * 1024
+"""shard_getOutcome checks no further message once the log data of its receipts, which includes the messages, exceeds this size."""
+OUTCOME_SECONDS_MAX = 4.0
+"""shard_getOutcome checks no further message after this time."""
+OUTCOME_ANCESTORS_MAX = 16
+"""Maximum number of messages that shard_getOutcome follows backwards from a message's id."""
 BEACON_BLOCKS_MAX = 32
 """Maximum number of beacon blocks that one beacon_getCrosslinks or beacon_getEvidence call scans. Decoding a block can take 20 ms."""
 BEACON_BLOCKS_DEFAULT = 20

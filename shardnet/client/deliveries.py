@@ -1,4 +1,4 @@
-"""Describes the outcome of a delivered message, from the response of shard_getCrossShardTransaction."""
+"""Describes the outcome of a delivered message, from the response of shard_getOutcome or shard_getCrossShardTransaction."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from primitives.api.message_status import Delivery, MessageStatus
+from primitives.api.messages import CrossShardMessage
+from primitives.api.outcomes import CausedMessage
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
@@ -25,11 +27,11 @@ RESULT = 4
 class DeliveredMessage(NamedTuple):
     """A message whose delivery is known."""
 
-    message: MessageStatus
+    message: CrossShardMessage
     delivery: Delivery
 
 
-def as_delivered(message: MessageStatus | None) -> DeliveredMessage | None:
+def as_delivered(message: MessageStatus | CausedMessage | None) -> DeliveredMessage | None:
     """Return a message with its delivery, or None if either is unknown."""
     return None if message is None or message.delivery is None else DeliveredMessage(message, message.delivery)
 
@@ -56,13 +58,13 @@ def reason_of(client: BatchClient, delivered: DeliveredMessage, abis: Callable[[
     return printable(describe_failure(known, delivery.error or "failed", output, owners))
 
 
-def ran_nothing(message: MessageStatus) -> str:
+def ran_nothing(message: CrossShardMessage) -> str:
     """Return the warning for a cross-shard call or callback whose target address has no code."""
     return f"the {noun_of(message)} ran nothing (no code at {with_checksum(message.to)})"
 
 
-def problems_of(client: BatchClient, message: MessageStatus, abis: Callable[[], Abis]) -> Iterator[str]:
-    """Yield a warning if a cross-shard message failed or reached an address without code. Check its refund and callback too."""
+def problems_of(client: BatchClient, message: CausedMessage, abis: Callable[[], Abis]) -> Iterator[str]:
+    """Yield a warning if a cross-shard message failed or reached an address without code."""
     delivered = as_delivered(message)
     if delivered is None:
         return
@@ -72,10 +74,8 @@ def problems_of(client: BatchClient, message: MessageStatus, abis: Callable[[], 
         yield f"the {noun_of(message)} failed {where}{failure_of(client, delivered, abis)}"
     elif delivered.delivery.found_no_code:
         yield f"{ran_nothing(message)} {where}"
-    if message.returned is not None:
-        yield from problems_of(client, message.returned, abis)
 
 
-def noun_of(message: MessageStatus) -> str:
+def noun_of(message: CrossShardMessage) -> str:
     """Return "callback" for a message that carries a result, and "call" for any other."""
     return "callback" if message.kind == RESULT else "call"

@@ -9,13 +9,15 @@ from itertools import islice
 from typing import Any, TypeVar
 
 from primitives.api.message_simulation import Simulation
-from primitives.api.message_status import Delivery, MessageStatus
+from primitives.api.message_status import MessageStatus
+from primitives.api.outcomes import CausedMessage
 from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.api.messages import get_messages, simulate_transaction
+from shardnet.client.api.outcomes import get_caused
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -45,8 +47,8 @@ from shardnet.client.sender import (
 )
 from shardnet.client.sent.guard import waiting_until
 from shardnet.client.traces.calls import from_hex
-from shardnet.client.traces.tree import held_advice
-from shardnet.client.traces.waiting import job_problems, mentions_jobs, own_messages, sent_ids
+from shardnet.client.traces.tree import OUTBOX, held_advice
+from shardnet.client.traces.waiting import job_problems, mentions_jobs, messages_so_far, sent_ids
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
@@ -75,7 +77,7 @@ def run_steps(steps: Iterable[object]) -> None:
         pass
 
 
-def _held_notice(message: MessageStatus | None) -> str | None:
+def _held_notice(message: MessageStatus | CausedMessage | None) -> str | None:
     return f"the message is held: {held_advice(message)}" if message is not None and message.is_held else None
 
 
@@ -202,7 +204,7 @@ class TransactionTracker:
         aftermath = Aftermath(self._client, self._abis(), self._request.shard, receipt, needs_finality=True)
         aftermath.messages.wait(self._deadline)
         if self._request.shard == self._request.to_shard:  # Otherwise the steps have described the message.
-            yield from self._report_problems(own_messages(self._client, receipt))
+            yield from self._report_problems(messages_so_far(self._client, receipt["transactionHash"]))
         notices = [*(f"warning: {problem}" for problem in aftermath.jobs.problems()), *aftermath.held_notices()]
         yield from (Step(ADVICE, notice) for notice in notices)
         aftermath.require_finished(self._timeout)
@@ -235,7 +237,7 @@ class TransactionTracker:
         if not is_direct and (request.through is not None or not sent_ids(receipt)):
             yield from self._report_jobs(request.shard, receipt)
             return
-        messages = own_messages(self._client, receipt)
+        messages = messages_so_far(self._client, transaction_hash)
         yield from self._report_problems(messages)
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
@@ -251,14 +253,16 @@ class TransactionTracker:
     def _trace_hint(self, transaction_hash: str) -> str:
         return f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them"
 
-    def _report_problems(self, messages: Iterable[MessageStatus]) -> Iterator[Step]:
+    def _report_problems(self, messages: Sequence[CausedMessage]) -> Iterator[Step]:
         """Yield a warning for each of these messages that has failed or has run nothing, up to `WARNINGS_MAX`."""
         problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
         yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
         if next(problems, None) is not None:
             yield Step(ADVICE, "warning: further messages also failed or ran nothing")
+        elif any(message.status == "unchecked" for message in messages):
+            yield Step(ADVICE, "warning: the node has not checked all messages, so more may have failed")
 
-    def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[MessageStatus] = ()) -> Iterator[Step]:
+    def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[CausedMessage] = ()) -> Iterator[Step]:
         """Yield a warning for each failed job of a transaction, and of its `messages`."""
         for problem in job_problems(self._client, self._abis, shard, receipt, messages):
             yield Step(ADVICE, f"warning: {problem}")
@@ -270,7 +274,7 @@ class TransactionTracker:
             yield from self._follow_refund(delivered)
         yield self._wait_for_finality(transaction_hash, delivery.transaction_hash, self._request.to_shard)
         if message.kind == WITH_CALLBACK:
-            result = yield from self._follow_return(delivery)
+            result = yield from self._follow_return(message.id)
             if result is None or not result.delivery.has_succeeded:
                 call_outcome = ran_nothing(message) if delivery.found_no_code else "the call succeeded"
                 source = self._request.shard
@@ -337,22 +341,26 @@ class TransactionTracker:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
         source = self._request.shard
         call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(self._client, call, self._abis)}"
-        returned = yield from self._follow_return(call.delivery)
+        returned = yield from self._follow_return(call.message.id)
         if returned is None:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
         refund = returned.message
         to = refund.refund_to if refund.kind == RESULT else refund.to
         raise NotCompleted(f"{call_failed}: {show_coins(refund.amount)} coins returned to {with_checksum(to)} on shard {source}")
 
-    def _follow_return(self, delivery: Delivery) -> Generator[Step, None, DeliveredMessage | None]:
-        """Follow the reply (a refund or result) that a call's delivery has sent. Return the reply, or None if there is none."""
-        receipt = ShardClient(self._client, self._request.to_shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
-        ids = sent_ids(receipt)
-        if not ids:
+    def _follow_return(self, id: str) -> Generator[Step, None, DeliveredMessage | None]:
+        """Follow the reply (a refund or result) to the delivered call `id`. Return the reply, or None if there is none."""
+
+        def once_run() -> list[CausedMessage] | None:
+            messages = get_caused(self._client, id)
+            return messages if messages and messages[0].has_run else None
+
+        messages = self._wait(f"not delivered on shard {self._request.to_shard}", once_run)
+        reply = next((each.id for each in messages if each.parent == id and each.sender == OUTBOX), None)
+        if reply is None:
             return None
-        # The protocol's own message is always the last one sent.
-        returned = yield from self._follow_delivery(ids[-1], self._request.shard)
-        yield self._wait_for_finality(ids[-1], returned.delivery.transaction_hash, self._request.shard)
+        returned = yield from self._follow_delivery(reply, self._request.shard)
+        yield self._wait_for_finality(reply, returned.delivery.transaction_hash, self._request.shard)
         return returned
 
     def _wait_for_finality(self, name: str, hash: str, shard: int) -> Step:
@@ -440,13 +448,11 @@ class TransactionTracker:
 
     def _advise(self, specific: str) -> str:
         """Return a hint for the user on what to try when the recipient contract rejects the transaction. `specific` fits its error."""
-        from shard.contracts import OUTBOX
-
         if self._request.shard != self._request.to_shard:
             return f"try again later; {self._client.place.growth}"
         if specific and self._request.through is None:
             return specific
-        if self._request.to == "0x" + OUTBOX.hex():
+        if self._request.to == OUTBOX:
             return "to send coins to another shard, name their receiver with --to and the shard with --to-shard"
         if self._request.data:
             return "the contract refused the call, so check that reason, the arguments and --value"

@@ -15,7 +15,7 @@ class CallTree:
     """The calls, events and messages of a transaction on all shards. Printing it shows `text`."""
 
     text: str
-    """The tree as `shardnet trace` prints it."""
+    """The tree as `shardnet trace` prints it, without the totals."""
     root: dict[str, Any] = field(repr=False)
     """The tree as `shardnet trace --json` prints it, which is never folded. Each node has a `type` and `children`."""
 

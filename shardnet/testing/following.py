@@ -1,4 +1,4 @@
-"""Follows a transaction's cross-shard messages, and any further messages and jobs that they cause, through the logs."""
+"""Waits for the messages that shard_getOutcome lists for a transaction, and adds the jobs of adapters and the messages of those jobs."""
 
 from __future__ import annotations
 
@@ -9,13 +9,17 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
 
+from primitives.api.outcomes import CausedMessage
 from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part, part_number
 from shardnet.client.adapters.directory import read, standard_of
 from shardnet.client.adapters.jobs import job_ids_in, read_job
 from shardnet.client.adapters.lost import is_missing
+from shardnet.client.api.held import call_data_of, kind_name
+from shardnet.client.api.outcomes import KnownMessages
 from shardnet.client.sender import NotCompleted, poll
+from shardnet.client.traces.waiting import sent_ids
 from shardnet.testing.jobs import is_lost, job_message, settled_job, undelivered_job
-from shardnet.testing.messages import POLL_SECONDS, Message, Sent, beacon_message, delivered_message, find_delivery, sent_in
+from shardnet.testing.messages import POLL_SECONDS, Message, find_delivery
 from shardnet.testing.shards import Shard, client_of
 
 MESSAGES_MAX = 10_000
@@ -52,6 +56,7 @@ class _Follower:
     def __init__(self, shards: Sequence[Shard], hash: str, timeout: float, on_progress: Callable[[Progress], object]) -> None:
         self._on_progress = on_progress
         self._shards = shards
+        self._known = KnownMessages(client_of(shards[0]))
         self._hash = hash
         self._timeout = timeout
         self._deadline = time.monotonic() + timeout
@@ -76,39 +81,41 @@ class _Follower:
         for adapter, id in job_ids_in(receipt["logs"]):
             if self._is_adapter(shard, adapter):
                 self._follow_job(shard, adapter, id)
-        sent = sent_in(receipt)
-        ids = {each: carried_id(each.sender, each.to, each.data) for each in sent}
-        carried = {each: id for each, id in ids.items() if id and self._is_adapter(shard, each.to)}
-        escrows = {(each.to, escrow_of(each.to, id)) for each, id in carried.items()}
+        if not sent_ids(receipt):
+            return
+        hash = receipt["transactionHash"]
+        sent = self._poll(partial(self._known.sent_by, hash), f"the node does not report the messages of {hash}")
+        ids = [(each, carried_id(each.sender, each.to, call_data_of(each.kind, each.data))) for each in sent]
+        carriers = [(each, id) for each, id in ids if id and self._is_adapter(shard, each.to)]
+        carried = {each.id: id for each, id in carriers}
+        escrows = {(each.to, escrow_of(each.to, id)) for each, id in carriers}
         for each in sent:
             if len(self._messages) >= MESSAGES_MAX or time.monotonic() > self._deadline:
                 count = f"{len(self._messages):,} so far"
                 raise NotCompleted(f"transaction {self._hash} keeps causing messages ({count}): check the contracts for a loop")
-            if each.destination == len(self._shards):
-                late = partial(NotCompleted, f"{each.id} is not on the beacon chain after {self._timeout:g} s: raise the timeout")
-                self._announce("beacon", shard.number, each.destination, each.id)
-                self._add(poll(partial(beacon_message, shard, each.id), self._deadline, late, POLL_SECONDS))
-            elif each in carried:
-                self._announce("job", shard.number, each.destination, carried[each])
-                self._follow_carrier(shard, each, carried[each])
-            elif (each.sender, each.to) not in escrows and not (each.kind == "refund" and self._adapters.get(each.to)):
-                self._announce(each.kind, shard.number, each.destination, each.id)
-                self._add(self._delivery(shard, each.destination, each.id))
-        for each, id in carried.items():
+            destination = int(each.destination)
+            kind = "beacon" if destination == len(self._shards) else kind_name(each.kind, each.sender)
+            if each.id in carried:
+                self._announce("job", shard.number, destination, carried[each.id])
+                self._follow_carrier(shard, each, carried[each.id])
+            elif (each.sender, each.to) not in escrows and not (kind == "refund" and self._adapters.get(each.to)):
+                self._announce(kind, shard.number, destination, each.id)
+                self._add(self._delivery(destination, each.id))
+        for each, id in carriers:
             self._follow_job(self._shards[each.destination], each.to, id)
 
-    def _follow_carrier(self, source: Shard, sent: Sent, id: str) -> None:
+    def _follow_carrier(self, source: Shard, sent: CausedMessage, id: str) -> None:
         """Wait for a part of the message `id`. If it is lost and no later copy has arrived, list the message's job as failed."""
         __tracebackhide__ = True
-        carrier = self._delivery(source, sent.destination, sent.id)
-        if not is_part(sent.data) or not is_lost(carrier):
+        destination = int(sent.destination)
+        data = call_data_of(sent.kind, sent.data)
+        carrier = self._delivery(destination, sent.id)
+        if not is_part(data) or not is_lost(carrier):
             return
-        number = part_number(sent.data)
-        latest = "0x" + read(client_of(source), sent.to, "carrierOf", sent.destination, number).hex()
-        carrier = self._delivery(source, sent.destination, latest)
-        if is_missing(client_of(self._shards[sent.destination]), source.number, sent.to, number) and self._is_new(
-            sent.destination, sent.to, id
-        ):
+        number = part_number(data)
+        latest = "0x" + read(client_of(source), sent.to, "carrierOf", destination, number).hex()
+        carrier = self._delivery(destination, latest)
+        if is_missing(client_of(self._shards[destination]), source.number, sent.to, number) and self._is_new(destination, sent.to, id):
             self._add(undelivered_job(id, carrier))
 
     def _follow_job(self, shard: Shard, adapter: str, id: str) -> None:
@@ -120,12 +127,15 @@ class _Follower:
             if message.receipt:
                 self._add_receipt(shard, message.receipt)
 
-    def _delivery(self, source: Shard, destination: int, id: str) -> Message:
+    def _delivery(self, destination: int, id: str) -> Message:
         __tracebackhide__ = True
-        shard = self._shards[destination]
-        receipt = self._poll(partial(find_delivery, source, shard, id), f"message {id} is not delivered on shard {destination}")
-        self._add_receipt(shard, receipt)
-        return delivered_message(id, source, shard, receipt)
+        find = partial(find_delivery, self._shards, self._known, id)
+        if destination == len(self._shards):
+            late = partial(NotCompleted, f"{id} is not on the beacon chain after {self._timeout:g} s: raise the timeout")
+            return poll(find, self._deadline, late, POLL_SECONDS)
+        message = self._poll(find, f"message {id} is not known to be delivered on shard {destination}")
+        self._add_receipt(self._shards[destination], message.receipt)
+        return message
 
     def _announce(self, kind: str, source: int, destination: int, id: str) -> None:
         """Report that the wait for a message starts. A job is reported once, although several messages may carry it."""

@@ -11,11 +11,12 @@ from primitives.errors import UserError
 from shardnet.client.adapters.directory import holds_jobs, registered, set_hold
 from shardnet.client.adapters.jobs import JobRecord, attempts_of, pending_jobs, read_job
 from shardnet.client.adapters.pending import BLOCKED_REASON, NO_REASON, UNKNOWN_REASON, WAITING_REASON, Job, retry_calls
+from shardnet.client.api.outcomes import KnownMessages
 from shardnet.client.format import with_checksum
 from shardnet.client.idle_chains import is_idle
 from shardnet.client.sender import NotCompleted, poll
 from shardnet.testing.adapters import require_controls
-from shardnet.testing.messages import POLL_SECONDS, Message, delivered_message, find_delivery, sent_in
+from shardnet.testing.messages import POLL_SECONDS, Message, find_delivery, sent_in
 from shardnet.testing.shards import TIMEOUT_SECONDS, Shard, client_of
 
 
@@ -41,8 +42,7 @@ def run_job(shards: Sequence[Shard], job: Job, gas: int | None, sender: str | No
     for shard, data in retry_calls([client_of(each) for each in shards], job, gas):
         transaction = shards[shard].send(job.adapter, data, sender=sender)
         for sent in sent_in(transaction.receipt) if job.state == "undelivered" else ():
-            receipt = poll(partial(find_delivery, shards[shard], destination, sent.id), deadline, late, POLL_SECONDS)
-            carrier = delivered_message(sent.id, shards[shard], destination, receipt)
+            carrier = poll(partial(find_delivery, shards, KnownMessages(client_of(destination)), sent.id), deadline, late, POLL_SECONDS)
             if is_lost(carrier):
                 return undelivered_job(job.id, carrier)
     record = read_job(client_of(destination), job.adapter, job.id)

@@ -41,7 +41,7 @@ SCHEMAS: dict[str, Json] = {
     "uses": {"type": "array", "items": _ADDRESS},
     "token": _ADDRESS, "spender": _ADDRESS, "depth": _COUNT, "pairs": {"type": "array"}, "version": {"type": "string"}, "input": _OBJECT,
     "output": _OBJECT,
-    "stream": {"type": "string"},
+    "stream": {"type": "string"}, "fromOrigin": {"type": "boolean"},
     "traceTypes": {"type": "array", "items": {"enum": ["trace", "stateDiff"]}},
     "group": {"type": "array", "items": _ADDRESS},
     "assets": {"type": "array", "items": _ADDRESS},

@@ -14,6 +14,7 @@ from shardnet.cli.options import abi_paths, on_network, open_client, print_json
 from shardnet.client.abis.examples import with_example_last
 from shardnet.client.hints import CommandTarget
 from shardnet.client.traces import mined
+from shardnet.client.traces.totals import total_lines
 from shardnet.client.traces.tree import Node
 
 full_option = click.option("--full", is_flag=True, help="Also show the inner calls, events and messages of adapters in the tree.")
@@ -45,7 +46,7 @@ def trace(
     """Show one call tree over all shards: a transaction, its messages, and their refunds and callbacks.
 
     HASH is the hash of the transaction, or the id of any of its messages or jobs. Names and errors are decoded with the project's ABIs,
-    or with those of the contracts that are verified at the node.
+    or with those of the contracts that are verified at the node. The output ends with the gas by shard, and with who has paid what.
 
     The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
     """
@@ -69,12 +70,14 @@ def print_token_advice(tree: Node, place: CommandTarget) -> None:
 
 
 def print_tree(tree: Node, form: TreeFormat) -> None:
-    """Print a call tree. Characters that the terminal's encoding lacks become question marks."""
+    """Print a call tree, and its totals if it was mined. Characters that the terminal's encoding lacks become question marks."""
     from shardnet.client.traces.folding import folded
 
     if form.as_json:
         print_json(tree.to_json())
     else:
-        tree = folded(tree, is_full=form.is_full, folds_inbox=form.folds_inbox)
+        lines = list(folded(tree, is_full=form.is_full, folds_inbox=form.folds_inbox).lines())
+        if totals := list(total_lines(tree)):
+            lines += ["", *totals]
         encoding = sys.stdout.encoding or "utf-8"
-        click.echo("\n".join(tree.lines()).encode(encoding, "replace").decode(encoding))
+        click.echo("\n".join(lines).encode(encoding, "replace").decode(encoding))

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from functools import partial
 
-from primitives.api.message_status import MessageStatus
+from primitives.api.outcomes import CausedMessage
 from shardnet.client.abis.adapters import JOB_QUEUED
 from shardnet.client.adapters.directory import NotAnAdapter
 from shardnet.client.adapters.jobs import JobRecord, attempts_of, job_ids_in, read_job
@@ -54,7 +54,7 @@ class JobNodes:
             self._queued |= {key} if is_queued else set()
             self._due.append((parent, key, partial(self._arrived, key, receipt, is_queued, depth)))
 
-    def note_message(self, node: Node, message: MessageStatus, depth: int) -> None:
+    def note_message(self, node: Node, message: CausedMessage, depth: int) -> None:
         """Mark the node of a message between adapters, and note its job if it has lost a part."""
         if (carrier := self._reader.carrier(message)) is not None:
             node.fields["job"] = carrier.job.id
@@ -96,7 +96,7 @@ class JobNodes:
         own = receipt["transactionHash"]
         return self._with_attempts(node, key.shard, hashes[hashes.index(own) + 1 :] if own in hashes else hashes, depth)
 
-    def _lost(self, carrier: Carrier, message: MessageStatus, depth: int) -> Node | None:
+    def _lost(self, carrier: Carrier, message: CausedMessage, depth: int) -> Node | None:
         if carrier in self._seen:
             return None
         self._seen.add(carrier)

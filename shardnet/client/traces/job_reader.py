@@ -8,8 +8,8 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from primitives.api.message_status import MessageStatus
 from primitives.api.messages import CrossShardMessage
+from primitives.api.outcomes import CausedMessage
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_QUEUED
 from shardnet.client.abis.proxies import ContractFinder
@@ -44,7 +44,7 @@ class Carrier(NamedTuple):
     """The number of the part that it holds, or None if it only brings gas."""
 
 
-def is_lost(message: MessageStatus) -> bool:
+def is_lost(message: CausedMessage) -> bool:
     """Return whether a message was delivered without effect."""
     delivery = message.delivery
     return delivery is not None and (not delivery.has_succeeded or delivery.found_no_code)
@@ -96,14 +96,14 @@ class JobReader:
         """Return the id of the latest message that holds a carrier's part."""
         return "0x" + bytes(read(self.rpc(carrier.source), carrier.job.adapter, "carrierOf", carrier.job.shard, carrier.part)).hex()
 
-    def resends(self, carrier: Carrier, message: MessageStatus) -> list[str]:
+    def resends(self, carrier: Carrier, message: CausedMessage) -> list[str]:
         """Return the hashes of the transactions that have sent the part in `message` again, as far as the node has their blocks."""
-        if self.latest_copy(carrier) == message.id:
+        if message.source_block is None or self.latest_copy(carrier) == message.id:
             return []
         rpc = self.rpc(carrier.source)
         interface = adapter_interface()
         topics = ["0x" + interface.topics["Resent"].hex(), carrier.job.id]
-        blocks = int(message.sent.block.number), int(rpc.call("eth_blockNumber"), 16)
+        blocks = int(message.source_block.number), int(rpc.call("eth_blockNumber"), 16)
         hashes = []
         with suppress(CallRefused), handling(CallRefused):
             for log in islice(read_logs(rpc, carrier.job.adapter, topics, *blocks, skips_missing=True), RESENDS_MAX):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from primitives.api.message_status import MessageStatus
+from primitives.api.outcomes import CausedMessage
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_DONE
 from shardnet.client.adapters.directory import holds_jobs
@@ -56,7 +56,7 @@ class JobWatch:
         self._require_room(len(self._open))
         return True
 
-    def note_message(self, message: MessageStatus) -> bool:
+    def note_message(self, message: CausedMessage) -> bool:
         """Note a held or delivered message. Return whether it is an adapter's, whose failure counts only as that of its job."""
         carrier = self._reader.carrier(message)
         if message.is_held:

@@ -7,23 +7,24 @@ from contextlib import suppress
 from functools import partial
 
 from primitives.api.accounts import DroppedTransaction
-from primitives.api.message_status import Delivery, MessageStatus
+from primitives.api.message_status import Delivery
+from primitives.api.outcomes import CausedMessage, Outcome
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
-from shardnet.client.api.messages import get_message
 from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.outcomes import KnownMessages, get_outcome
 from shardnet.client.api.reading import read_optional
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sent.guard import handling
 from shardnet.client.traces.calls import CallDecoder, Delivered
+from shardnet.client.traces.totals import totals_of
 from shardnet.client.traces.tree import OUTBOX, Json, Node, held_advice, message_node, remark
 
-ANCESTORS_MAX = 16
-"""Maximum number of messages that are followed backwards from the given hash."""
-MESSAGES_MAX = 1_024
+TRANSACTIONS_MAX = 1_024
+"""No later attempt of a job is added to a tree that has this many transactions and messages."""
 LINES_MAX = 2_000
 """Maximum number of inner calls and events in a tree."""
 DEPTH_MAX = 100
@@ -61,8 +62,7 @@ class _Collector:
         self._client = client
         self._abis = abis
         self._shard_count = get_shard_count(client)
-        self._path: set[str] = set()
-        """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
+        self._known = KnownMessages(client)
         self._followed: set[str] = set()
         self._delivered: dict[str, Delivered] = {}
         self._executed: set[str] = set()
@@ -72,14 +72,30 @@ class _Collector:
         """The shard and the block of the transaction at the root of the tree."""
 
     def root(self, name: str) -> Node:
-        while (message := get_message(self._client, name)) is not None:
-            self._path.add(name)
-            parent = message.sent.transaction_hash
-            if len(self._path) == ANCESTORS_MAX:
-                node = self._message(name, 0)
-                node.children.insert(0, remark(f"sent by {parent}: trace that hash for the earlier part"))
-                return node
-            name = parent
+        outcome = get_outcome(self._client, name)
+        self._known.add(outcome)
+        node = None if outcome is None else self._start_of(outcome)
+        if outcome is None or node is None:
+            return self._unknown_root(name)
+        node.fields["totals"] = totals_of(outcome)
+        return node
+
+    def _start_of(self, outcome: Outcome) -> Node | None:
+        """Return the tree of an outcome, or None if its transaction has just disappeared."""
+        if (origin := outcome.origin) is not None:
+            transaction = ShardClient(self._client, origin.shard).call("eth_getTransactionByHash", origin.hash)
+            return None if transaction is None else self._transaction(int(origin.shard), transaction, 0)
+        for message in outcome.messages[:1]:
+            node = self._message(message.id, 0)
+            if message.parent is not None:
+                node.children.insert(0, remark(f"sent by {message.parent}: trace that hash for the earlier part"))
+            elif message.source < self._shard_count:
+                node.children.insert(0, remark("no reachable node has the block that sent it"))
+            return node
+        return None
+
+    def _unknown_root(self, name: str) -> Node:
+        """Return the tree for a hash that has no outcome: a job's id, or a transaction of the chain that `dev` has forked."""
         for shard in range(self._shard_count):
             transaction = ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
             if transaction is not None:
@@ -113,10 +129,12 @@ class _Collector:
         fields = {"type": "attempt", "hash": name, "shard": shard, "later": True}
         if name in self._executed:
             return Node(f"later, in {name}, which is shown elsewhere in this tree", fields | {"repeated": True})
-        is_over = depth >= DEPTH_MAX or len(self._followed) >= MESSAGES_MAX
+        is_over = depth >= DEPTH_MAX or len(self._followed) >= TRANSACTIONS_MAX
         transaction = None if is_over else ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
         if transaction is None:
             return Node(f"later, in {name}: trace that hash for this part", fields)
+        if self._known.cached(name) is None:
+            self._known.add(get_outcome(self._client, name, from_origin=False))
         node = self._message(name, depth) if transaction.get("receiptId") else self._transaction(shard, transaction, depth)
         self._followed.add(name)
         node.text = f"later, {node.text}"
@@ -133,10 +151,10 @@ class _Collector:
         return False
 
     def _message(self, name: str, depth: int) -> Node:
-        is_over = depth >= DEPTH_MAX or (len(self._followed) >= MESSAGES_MAX and name not in self._path)
-        message = None if is_over else get_message(self._client, name)
+        message = self._known.cached(name)
+        is_over = depth >= DEPTH_MAX or (message is not None and message.status == "unchecked")
         self._followed.add(name)
-        if message is None:
+        if message is None or message.state is None or is_over:
             if self._precedes_fork():
                 return remark(f"message {name} was sent before the fork: trace that hash on the original network")
             return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
@@ -161,6 +179,8 @@ class _Collector:
             node.children = [remark(held_advice(message))]
         elif not delivery and message.state == "delivered":
             node.children = [remark("it was delivered, but no reachable node has that block any more")]
+        elif message.status == "unknown":
+            node.children = [remark(f"it may have been delivered, but no node with shard {shard} responds")]
         return node
 
     def _execution(self, parent: Node, shard: int, name: str, delivery: Delivery | None, depth: int) -> list[Node]:
@@ -214,13 +234,13 @@ class _Collector:
         return node
 
 
-def _progress_text(message: MessageStatus) -> str:
+def _progress_text(message: CausedMessage) -> str:
     """Return the words that follow a message's destination, such as ", block 7"."""
     if message.is_held:
         return ", held"
     if message.delivery is not None:
         return f", block {message.delivery.block.number}"
-    return "" if message.state == "delivered" else f", in flight ({message.state})"
+    return "" if message.status == "unknown" or message.state == "delivered" else f", in flight ({message.state})"
 
 
 def _untraced(transaction: Json, receipt: Json, delivery: Delivery | None) -> Json:

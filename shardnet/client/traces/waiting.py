@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from primitives.api.message_status import MessageStatus
+from primitives.api.outcomes import CausedMessage
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
-from shardnet.client.api.messages import get_each_message, get_message, get_messages
-from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.outcomes import get_caused
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.sent.guard import handling
@@ -22,7 +20,7 @@ from shardnet.client.traces.tree import Json
 if TYPE_CHECKING:
     from shardnet.client.traces.job_watch import JobWatch
 
-CHECKS_PER_POLL_MAX = 64
+OUTCOMES_PER_POLL_MAX = 64
 _ARRIVE = "0x6729264d"
 """The selector of the call that carries a part of a message between adapters."""
 
@@ -35,44 +33,64 @@ class MessageWaiter:
         self._jobs = jobs
         self._client = client
         self._needs_finality = needs_finality
-        self._shard_count = get_shard_count(client)
-        self.pending = deque(sent_ids(receipt))
-        """The ids of the messages that are neither delivered nor held."""
-        self.held = 0
-        """Number of messages that a development chain holds back. Only the user can release them."""
+        self._open: dict[str, list[str]] = {}
+        """The hashes whose outcomes must be requested again, each with the ids of its unfinished messages."""
+        self._followed: set[str] = set()
+        self._finished: set[str] = set()
+        self._held: set[str] = set()
         self.failed: list[str] = []
         """The ids of the messages whose delivery failed."""
         self.unfinal: list[tuple[int, int]] = []
         """The shard and block of each later attempt of a job that must still become final."""
+        self._follow(receipt["transactionHash"], sent_ids(receipt))
+
+    @property
+    def pending(self) -> set[str]:
+        """The ids of the messages that are neither known to be delivered nor held."""
+        return {id for ids in self._open.values() for id in ids}
+
+    @property
+    def held(self) -> int:
+        """Number of messages that a development chain holds back. Only the user can release them."""
+        return len(self._held)
 
     def wait(self, deadline: float) -> None:
         """Poll until no message is pending and no job is due. The last poll starts after `time.monotonic()` has passed `deadline`."""
         while True:
             is_last = time.monotonic() > deadline
-            self.poll(CHECKS_PER_POLL_MAX)
+            self._poll_messages()
             # A later message may still run a job, so jobs are checked last.
-            is_complete = not self.pending and self._poll_jobs()
+            is_complete = not self._open and self._poll_jobs()
             if is_last or is_complete:
                 return
             time.sleep(POLL_SECONDS)
 
-    def poll(self, checks_max: int) -> None:
-        """Check up to `checks_max` pending messages, each once. Those that are still pending go to the end of the queue."""
-        unfinished = []
-        for _ in range(checks_max):
-            if self.pending and not self._finish(name := self.pending.popleft()):
-                unfinished.append(name)
-        self.pending.extend(unfinished)
+    def _follow(self, hash: str, unfinished: list[str]) -> None:
+        if unfinished and hash not in self._followed:
+            self._followed.add(hash)
+            self._open[hash] = unfinished
+
+    def _poll_messages(self) -> None:
+        """Request some of the open outcomes, each once. Those that are still open go to the end of the queue."""
+        polled: set[str] = set()
+        while self._open and len(polled) < OUTCOMES_PER_POLL_MAX and (hash := next(iter(self._open))) not in polled:
+            polled.add(hash)
+            messages = get_caused(self._client, hash)
+            unfinished = [each.id for each in messages if not self._finish(each)] if messages else self._open[hash]
+            del self._open[hash]
+            if unfinished:
+                self._open[hash] = unfinished
 
     def _poll_jobs(self) -> bool:
         """Check the jobs, and queue the messages of their new attempts. Return whether nothing is left to wait for."""
         if self._jobs is None:
             return True
         attempts, copies = self._jobs.check()
-        self.pending.extend(copies)
+        for id in copies:
+            self._follow(id, [id])
         for shard, receipt in attempts:
             if self._jobs.note_receipt(shard, receipt):
-                self.pending.extend(sent_ids(receipt))
+                self._follow(receipt["transactionHash"], sent_ids(receipt))
                 self.unfinal += [(shard, int(receipt["blockNumber"], 16))] if self._needs_finality else []
         self.unfinal = [(shard, number) for shard, number in self.unfinal if self._final_block(shard) < number]
         return not (attempts or copies or self.unfinal or self._jobs.count("due"))
@@ -81,34 +99,33 @@ class MessageWaiter:
         with protocol_tags():
             return int(ShardClient(self._client, shard).call("eth_getBlockByNumber", "finalized", False)["number"], 16)
 
-    def _finish(self, name: str) -> bool:
-        """Return whether a message needs no more waiting. If so, count its outcome and queue the messages that it sent."""
-        message = get_message(self._client, name)
-        if message is None:
-            return False
+    def _finish(self, message: CausedMessage) -> bool:
+        """Return whether a message gives no reason to request its outcome again. If it has run, note how, and note its jobs."""
+        id = message.id
+        if message.status == "unchecked":
+            self._follow(id, [id])
+            return True
         if message.is_held:
-            self.held += 1
+            self._held.add(id)
             if self._jobs is not None:
                 self._jobs.note_message(message)
             return True
-        shard = int(message.destination)
-        if shard == self._shard_count:
-            result = None if message.beacon is None else message.beacon.result
-            if result not in (None, "done"):
-                self.failed.append(name)
-            return result is not None or message.state == "delivered"
+        self._held.discard(id)
         delivery = message.delivery
-        if delivery is None or (self._needs_finality and not delivery.finalized):
+        if not message.has_run or (self._needs_finality and delivery is not None and not delivery.finalized):
             return False
-        receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
-        if receipt is None:
-            return False
-        is_carrier = self._jobs is not None and self._jobs.note_message(message)
-        if not delivery.has_succeeded and not is_carrier:
-            self.failed.append(name)
-        # A job's attempt may have been seen before its message.
-        if self._jobs is None or self._jobs.note_receipt(shard, receipt):
-            self.pending.extend(sent_ids(receipt))
+        if id in self._finished:
+            return True
+        is_carrier = False
+        if self._jobs is not None and message.beacon is None:
+            receipt = ShardClient(self._client, message.destination).call("eth_getTransactionReceipt", id)
+            if receipt is None:
+                return False
+            is_carrier = self._jobs.note_message(message)
+            self._jobs.note_receipt(int(message.destination), receipt)
+        self._finished.add(id)
+        if message.status == "failed" and not is_carrier:
+            self.failed.append(id)
         return True
 
 
@@ -117,7 +134,7 @@ def mentions_jobs(receipt: Json) -> bool:
     return any(log["topics"][:1] in ([JOB_QUEUED], [JOB_FAILED]) for log in receipt.get("logs", ()))
 
 
-def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[MessageStatus] = ()) -> list[str]:
+def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[CausedMessage] = ()) -> list[str]:
     """Return a sentence for each job that has failed so far, of a transaction and of its `messages`. This does not wait."""
     # These checks keep other transactions from loading the adapters' code and the project's ABIs.
     may_be_carried = any(each.sender == each.to and each.data.startswith(_ARRIVE) for each in messages)
@@ -129,7 +146,6 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
     with suppress(CallRefused), handling(CallRefused):
         jobs.note_receipt(shard, receipt)
         waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
-        waiter.poll(len(waiter.pending))
         waiter.wait(0)
         jobs.check()
     return list(jobs.problems())
@@ -140,10 +156,8 @@ def sent_ids(receipt: Json) -> list[str]:
     return list(filter(None, map(sent_id, receipt.get("logs", ()))))
 
 
-def own_messages(client: Client, receipt: Json) -> list[MessageStatus]:
-    """Return the messages that a transaction itself has sent, as far as the node reports them."""
-    messages: list[MessageStatus] = []
+def messages_so_far(client: Client, hash: str) -> list[CausedMessage]:
+    """Return the messages that a transaction has caused, as far as the node reports them."""
     with suppress(CallRefused), handling(CallRefused):
-        messages += get_messages(client, receipt["transactionHash"])
-        messages += get_each_message(client, sent_ids(receipt)[len(messages) :])
-    return messages
+        return get_caused(client, hash)
+    return []

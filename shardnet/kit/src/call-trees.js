@@ -16,11 +16,12 @@ export async function callTree(command, url, subject, { full = false, foldInbox 
   return { text, root: JSON.parse(await runTrace(command, url, hash, "--json")), toString: () => text };
 }
 
-/** Return the output of `shardnet trace` with `options`. */
+/** Return the output of `shardnet trace` with `options`. The totals, which follow an empty line, are left out. */
 export async function runTrace(command, url, hash, ...options) {
   const settings = { env: { ...process.env, PYTHONIOENCODING: "utf-8" }, timeout: TRACE_MS_MAX, maxBuffer: OUTPUT_BYTES_MAX };
   try {
-    return (await promisify(execFile)(command, ["trace", hash, "--rpc", url, ...options], settings)).stdout.trimEnd();
+    const { stdout } = await promisify(execFile)(command, ["trace", hash, "--rpc", url, ...options], settings);
+    return stdout.split("\n\n")[0].trimEnd();
   } catch (cause) {
     if (cause.syscall) throw new Error(cannotRun(command, cause.code), { cause });
     const problem = cause.stderr?.trim().split("\n").at(-1).replace(/^error: /, "");

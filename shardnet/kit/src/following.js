@@ -1,10 +1,11 @@
-// Follows a transaction's messages, and the further messages and jobs that they cause, through the logs.
+// Waits for the messages that shard_getOutcome lists for a transaction, and adds the jobs of adapters and the messages of those jobs.
 import { standardOf } from "./adapter-directory.js";
 import { carriedId, escrowOf, isLost, isPart, partNumber } from "./carriers.js";
 import { jobMessage, settledJob, undeliveredJob } from "./job-outcomes.js";
 import { jobsIn, readJob } from "./job-records.js";
 import { carrierOf, isMissing } from "./lost-parts.js";
 import { sentIn, waitForBeacon, waitForDelivery } from "./messages.js";
+import { KnownMessages } from "./outcomes.js";
 import { Deadline, receiptOrNull } from "./rpc.js";
 
 /** Maximum number of messages that one wait follows. Contracts can send each other messages without end. */
@@ -24,7 +25,7 @@ class Follower {
   #adapters = new Map();
 
   constructor(clients, hash, deadline, decoding, onProgress) {
-    Object.assign(this, { clients, hash, deadline, decoding, onProgress });
+    Object.assign(this, { clients, hash, deadline, decoding, onProgress, known: new KnownMessages(clients[0]) });
   }
 
   async follow() {
@@ -51,7 +52,7 @@ class Follower {
     for (const { adapter, id } of jobsIn(receipt.logs)) {
       if (await this.#isAdapter(shard, adapter)) await this.#followJob(shard, adapter, id);
     }
-    const sent = sentIn(shard, receipt);
+    const sent = await sentIn(this.known, receipt, this.deadline);
     const carriers = [];
     for (const each of sent) {
       if (carriedId(each) && this.clients[each.destination] && await this.#isAdapter(shard, each.to)) carriers.push(each);
@@ -63,7 +64,7 @@ class Follower {
       // The beacon chain's number follows those of the shards.
       if (each.destination === this.clients.length) {
         await this.#announce({ ...each, kind: "beacon" });
-        await this.#add(await waitForBeacon(this.clients, each, this.deadline));
+        await this.#add(await waitForBeacon(this.known, each, this.deadline));
       } else if (carriers.includes(each)) {
         await this.#announce({ ...each, kind: "job", id: carriedId(each) });
         await this.#followCarrier(each);
@@ -97,7 +98,7 @@ class Follower {
   }
 
   async #delivery(sent) {
-    const message = await waitForDelivery(this.clients, sent, this.deadline, this.decoding);
+    const message = await waitForDelivery(this.clients, this.known, sent, this.deadline, this.decoding);
     this.#addReceipt(sent.destination, message.receipt);
     return message;
   }

@@ -7,6 +7,7 @@ import { jobMessage, undeliveredJob } from "./job-outcomes.js";
 import { pendingJobs, readJob, runGas } from "./job-records.js";
 import { lostParts } from "./lost-parts.js";
 import { sentIn, waitForDelivery } from "./messages.js";
+import { KnownMessages } from "./outcomes.js";
 import { Deadline, requireControls, rpc } from "./rpc.js";
 import { outboxAbi } from "./system.js";
 
@@ -85,7 +86,9 @@ async function resend(clients, job, account, deadline, decoding) {
   if (parts.some(({ data }) => !data)) throw new Error(`The node lacks the block that sent ${job.id}: use a node that keeps old blocks.`);
   for (const { data } of parts) {
     const receipt = await transact(clients[job.source], job.adapter, "resend", [job.destination, data], account, deadline.timeoutMs);
-    const carrier = await waitForDelivery(clients, sentIn(job.source, receipt)[0], deadline, decoding);
+    const known = new KnownMessages(clients[job.source]);
+    const [sent] = await sentIn(known, receipt, deadline);
+    const carrier = await waitForDelivery(clients, known, sent, deadline, decoding);
     if (isLost(carrier)) return undeliveredJob(job.id, carrier);
   }
   return null;

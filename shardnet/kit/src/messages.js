@@ -1,58 +1,46 @@
-// Reads the messages that a transaction has sent, and describes their deliveries.
-import { isAddressEqual, parseEventLogs } from "viem";
+// Waits for the deliveries of messages, and describes them.
+import { encodeEventTopics, isAddressEqual } from "viem";
 import { decodeError, formatError, printable } from "./errors.js";
 import { receiptOrNull, rpc } from "./rpc.js";
 import { OUTBOX, outboxAbi } from "./system.js";
 
 const REVERTED = "execution reverted";
-const KINDS = { 0: "transfer", 1: "call", 2: "call", 3: "call", 4: "result", 6: "move" };
+const [SENT] = encodeEventTopics({ abi: outboxAbi, eventName: "Sent" });
 
-/** Return the messages that a transaction or delivery on the shard `source` has sent, as Outbox logs them. */
-export function sentIn(source, receipt) {
-  const logs = receipt.logs.filter(({ address }) => isAddressEqual(address, OUTBOX));
-  return parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs }).map(({ args }) => {
-    const { id, kind, destination, sender, to, amount, data } = args;
-    return { id, kind: kindOf(kind, sender), source, destination, sender, to, amount, data };
-  });
+/** Return the messages that a transaction or delivery has sent. `known` is a `KnownMessages`. */
+export async function sentIn(known, { logs, transactionHash }, deadline) {
+  if (!logs.some(({ address, topics }) => topics[0] === SENT && isAddressEqual(address, OUTBOX))) return [];
+  return deadline.poll(() => known.sentBy(transactionHash), `The node has not reported the messages of ${transactionHash}`);
 }
 
 /** Wait until a message of `sentIn` is delivered, and return it with its outcome. Throw if it is held. */
-export async function waitForDelivery(clients, { data, ...message }, deadline, { abi = [], abiAt = () => [] }) {
-  const { id, kind, source, destination, to } = message;
-  const find = async () => await receiptOrNull(clients[destination], id) ?? rejectHeld(clients[source], id);
-  const receipt = await deadline.poll(find, `Shard ${destination} has not delivered the message ${id}`);
-  return { ...message, ...await outcomeOf(clients[destination], receipt, kind, [abiAt(to, destination), abi]), receipt };
+export async function waitForDelivery(clients, known, { data, ...message }, deadline, { abi = [], abiAt = () => [] }) {
+  const { id, destination, to } = message;
+  const problem = `Shard ${destination} is not known to have delivered the message ${id}`;
+  const { delivery } = await deadline.poll(() => known.onceRun(id), problem);
+  const receipt = await deadline.poll(() => receiptOrNull(clients[destination], id), problem);
+  return { ...message, ...await describe(clients[destination], receipt, message.kind, delivery, [abiAt(to, destination), abi]), receipt };
 }
 
 /** Wait until the beacon chain has processed a message of `sentIn`, and return it with its outcome. */
-export async function waitForBeacon(clients, { data, ...message }, deadline) {
-  async function find() {
-    const status = (await rpc(clients[message.source], "shard_getCrossShardTransaction", message.id))?.receipts[0];
-    return status?.state === "delivered" ? status : null;
-  }
-
-  const status = await deadline.poll(find, `The beacon chain has not processed the message ${message.id}`, "raise timeoutMs");
-  const success = status.outcome !== "failed";
-  return { ...message, kind: "beacon", success, reason: success ? null : status.beacon.result, error: null, noCode: false, receipt: null };
-}
-
-/** Return the name of a message's numeric kind. */
-export const kindOf = (kind, sender) => (kind === 0 && isAddressEqual(sender, OUTBOX) ? "refund" : KINDS[kind]);
-
-async function rejectHeld(client, id) {
-  const status = await client.request({ method: "shard_getCrossShardTransaction", params: [id] });
-  if (status?.receipts[0]?.held) {
-    throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages first, or in a step of explore, do not wait.`);
-  }
+export async function waitForBeacon(known, { data, ...message }, deadline) {
+  const problem = `The beacon chain has not processed the message ${message.id}`;
+  const { status, beacon } = await deadline.poll(() => known.onceRun(message.id), problem, "raise timeoutMs");
+  const success = status === "success";
+  return { ...message, kind: "beacon", success, reason: success ? null : beacon.result, error: null, noCode: false, receipt: null };
 }
 
 /** Return whether a delivery succeeded, why it failed, and whether it called an address without code. */
-export async function outcomeOf(client, receipt, kind, [own, others]) {
+export async function outcomeOf(client, receipt, kind, abis) {
+  const isPlain = receipt.status === "success" && kind !== "call";
+  const status = isPlain ? null : await rpc(client, "shard_getCrossShardTransaction", receipt.transactionHash);
+  return describe(client, receipt, kind, status?.receipts[0]?.delivery, abis);
+}
+
+async function describe(client, receipt, kind, delivery, [own, others]) {
   const success = receipt.status === "success";
-  if (success && kind !== "call") return { success, reason: null, error: null, noCode: false };
-  const status = await client.request({ method: "shard_getCrossShardTransaction", params: [receipt.transactionHash] });
-  const { error: cause, revertData, revertReason, noCode = false } = status?.receipts[0]?.delivery ?? {};
-  if (success) return { success, reason: null, error: null, noCode };
+  const { error: cause, revertData, revertReason, noCode = false } = delivery ?? {};
+  if (success) return { success, reason: null, error: null, noCode: noCode && kind === "call" };
   const error = decodeError(own, revertData) ?? decodeError(others, revertData);
   const unknown = revertData && revertData !== "0x" ? revertData : await causeOf(client, receipt, cause);
   return { success, reason: printable(revertReason || (error ? formatError(error) : unknown)), error, noCode };

@@ -2,7 +2,7 @@
 
 import { carrierOf, escrowOf } from "./adapters.js";
 import { cached } from "./cache.js";
-import { OUTBOX, sentOf } from "./decode.js";
+import { OUTBOX } from "./decode.js";
 import { int } from "./format.js";
 import { withDetails } from "./job_parts.js";
 import { jobsIn, originOf } from "./jobs.js";
@@ -10,11 +10,12 @@ import { messageStatuses } from "./progress.js";
 import { CallRefused, orNull } from "./rpc.js";
 
 export const LEGS_MAX = 30;
-const ANCESTORS_MAX = 8, ATTEMPTS_MAX = 8, TRACES_CACHED_MAX = 2 * LEGS_MAX, TRANSACTIONS_CACHED_MAX = 500;
+const OUTCOMES_CACHED_MAX = 2 * LEGS_MAX, ATTEMPTS_MAX = 8, TRACES_CACHED_MAX = 2 * LEGS_MAX, TRANSACTIONS_CACHED_MAX = 500;
 const TRACE = { tracer: "callTracer", tracerConfig: { withLog: true } };
 const BUSY = -32005;
 const NOT_RUN = /^(call|callback) not run:/;
 const traces = cached(TRACES_CACHED_MAX), transactions = cached(TRANSACTIONS_CACHED_MAX);
+const outcomes = cached(OUTCOMES_CACHED_MAX, (outcome) => outcome.finalized);
 
 /** Return a mined transaction as `{ transaction, receipt }`, or null if the node does not have it. */
 export const minedTransaction = (rpc, shard, hash) => transactions(`${shard} ${hash}`, async () => {
@@ -28,23 +29,19 @@ const traceOf = (rpc, shard, hash) => traces(`${shard} ${hash}`, () => rpc.shard
   return error.code === BUSY && error.message.startsWith("busy") ? null : { refusal: error.message };
 }));
 
-/** The trace of a skipped message lists all possible causes. Return it with the actual one, from the message's status. */
-async function withSkipCause(rpc, hash, trace) {
-  if (!NOT_RUN.test(trace?.error ?? "")) return trace;
-  const [progress] = await messageStatuses(rpc, [{ id: hash }]);
-  return { ...trace, error: progress?.delivery?.error || trace.error };
-}
+/** Return the result of shard_getOutcome, or null if the node does not know the hash. Finalized outcomes are cached. */
+export const fetchOutcome = (rpc, hash, fromOrigin = true) => outcomes(`${hash} ${fromOrigin}`, () => rpc.beacon("shard_getOutcome", hash, fromOrigin));
 
-/** Return the transactions that led to the given one, oldest first and ending with it. */
-async function ancestry({ rpc, network }, shard, hash) {
-  const path = [{ shard, hash }];
-  while (path.length <= ANCESTORS_MAX) {
-    const id = (await minedTransaction(rpc, path[0].shard, path[0].hash))?.transaction.receiptId;
-    const [progress] = id ? await messageStatuses(rpc, [{ id }]) : [];
-    if (!progress || int(progress.source) >= network.shardCount) break;
-    path.unshift({ shard: int(progress.source), hash: progress.sent.transactionHash, next: id });
-  }
-  return path;
+/** The trace of a skipped message lists all possible causes. Return it with the actual one, from the message's delivery. */
+const withSkipCause = (trace, message) => (NOT_RUN.test(trace?.error ?? "") ? { ...trace, error: message?.delivery?.error || trace.error } : trace);
+
+/** Return the first leg of an outcome, and for each ancestor of `hash` the id of the message that leads on to it. */
+function ancestry(outcome, messages, shard, hash) {
+  const next = new Map();
+  for (let id = hash; messages.get(id)?.parent && !next.has(messages.get(id).parent); id = messages.get(id).parent) next.set(messages.get(id).parent, id);
+  const { origin, messages: [first] = [] } = outcome ?? {};
+  if (origin) return { next, start: { shard: int(origin.shard), hash: origin.hash } };
+  return { next, start: first ? { shard: int(first.destination), hash: first.id } : { shard, hash } };
 }
 
 /** Return a leg's jobs that no earlier leg has shown. Each has its `later` attempts, of which the oldest may be `omitted`. */
@@ -61,12 +58,13 @@ async function jobsOf(rpc, { shard, hash, receipt, carrier }, isNew) {
 }
 
 /** Return the legs of the messages that a leg has sent. An escrow's coins and a refund to an adapter's pool are marked as `isTransport`. */
-async function sentLegs(rpc, parent) {
-  const sent = parent.receipt.logs.map(sentOf).filter(Boolean), carriers = await Promise.all(sent.map((one) => carrierOf(rpc, parent.shard, one)));
+async function sentLegs(rpc, parent, messages) {
+  const sent = [...messages.values()].filter((one) => one.parent === parent.hash).map((one) => ({ ...one, kind: int(one.kind) }));
+  const carriers = await Promise.all(sent.map((one) => carrierOf(rpc, parent.shard, one)));
   const escrows = new Set(carriers.filter(Boolean).map((carrier) => `${carrier.adapter} ${escrowOf(carrier)}`));
   const isTransport = ({ kind, sender, to }) => kind === 0 && (escrows.has(`${sender} ${to}`) || (sender === OUTBOX && to === parent.carrier?.adapter));
   return sent.map((one, i) =>
-    ({ shard: one.destination, hash: one.id, hops: parent.hops + 1, parent, message: { ...one, source: parent.shard }, carrier: carriers[i], isTransport: isTransport(one) }));
+    ({ shard: int(one.destination), hash: one.id, hops: parent.hops + 1, parent, message: one, carrier: carriers[i], isTransport: isTransport(one) }));
 }
 
 /**
@@ -78,8 +76,11 @@ async function sentLegs(rpc, parent) {
  */
 export async function relatedTransactions(app, shard, hash, isFull) {
   const { rpc, network } = app;
-  const path = await ancestry(app, shard, hash), legs = [], pending = [{ shard: path[0].shard, hash: path[0].hash, hops: 0 }];
-  const seen = new Set(), isNew = (key) => !seen.has(key) && seen.add(key), messages = new Map();
+  const messages = new Map(), sentAs = new Map(), seen = new Set(), isNew = (key) => !seen.has(key) && seen.add(key);
+  const note = (outcome) => { for (const one of outcome?.messages ?? []) messages.set(one.id, one); };
+  const outcome = await fetchOutcome(rpc, hash);
+  note(outcome);
+  const { start, next } = ancestry(outcome, messages, shard, hash), legs = [], pending = [{ ...start, hops: 0 }];
   for (let left = LEGS_MAX; pending.length && left > 0;) {
     const leg = pending.pop();
     if (!isNew(leg.hash)) continue;
@@ -88,13 +89,15 @@ export async function relatedTransactions(app, shard, hash, isFull) {
     left -= 1;
     const mined = leg.shard < network.shardCount ? await minedTransaction(rpc, leg.shard, leg.hash) : null;
     if (!mined) continue;
+    // The outcome lacks what a later attempt has caused, and whatever is beyond the node's limits or newer than the response.
+    if (leg.hash === outcome?.origin?.hash ? !outcome.origin.block : !messages.get(leg.hash)?.delivery) note(await fetchOutcome(rpc, leg.hash, false));
     // One trace at a time, because a client may have only a few expensive calls running.
-    Object.assign(leg, mined, { trace: await withSkipCause(rpc, leg.hash, await traceOf(rpc, leg.shard, leg.hash)) });
+    Object.assign(leg, mined, { trace: withSkipCause(await traceOf(rpc, leg.shard, leg.hash), messages.get(leg.hash)) });
     leg.jobs = await jobsOf(rpc, leg, isNew);
-    const only = path.find((one) => one.hash === leg.hash)?.next, sent = await sentLegs(rpc, leg);
+    const only = next.get(leg.hash), sent = await sentLegs(rpc, leg, messages);
     leg.sent = sent;
-    for (const one of sent) messages.set(one.hash, one);
-    const later = leg.jobs.flatMap((job) => job.later).map((one) => ({ ...messages.get(one.hash), shard: one.shard, hash: one.hash, hops: leg.hops + 1, isLater: true }));
+    for (const one of sent) sentAs.set(one.hash, one);
+    const later = leg.jobs.flatMap((job) => job.later).map((one) => ({ ...sentAs.get(one.hash), shard: one.shard, hash: one.hash, hops: leg.hops + 1, isLater: true }));
     pending.push(...[...sent.filter((one) => !only || one.hash === only), ...later].reverse());
   }
   return { legs, isCut: pending.some((leg) => !seen.has(leg.hash)) };

@@ -64,7 +64,7 @@ function roleOf({ message, transaction, isLater }) {
 
 async function legItem({ rpc, network }, leg, isCurrent, hidden, isFull) {
   const { shard, hash, receipt, trace, transaction } = leg, isBeacon = shard >= network.shardCount;
-  const state = receipt ? (receipt.status === "0x1" ? null : pill("bad", "Failed")) : !isBeacon && pill("wait", leg.message ? "In flight" : "Not available");
+  const state = receipt ? (receipt.status === "0x1" ? null : pill("bad", "Failed")) : !isBeacon && pill("wait", ["pending", "held"].includes(leg.message?.status) ? "In flight" : "Not available");
   const head = h("p", { class: "leg-head" }, h("strong", null, roleOf(leg)), chainName(isBeacon ? "beacon" : shard),
     receipt && h("span", null, "block ", blockLink(shard, int(receipt.blockNumber))), receipt || !leg.message ? transactionLink(shard, hash) : messageLink(hash), state);
   const rows = trace && !trace.refusal ? await frameRows(rpc, leg, hidden) : trace && empty(`This node cannot trace it: ${visible(trace.refusal)}`);

@@ -19,6 +19,7 @@ import { callTree } from "../lib/tree.js";
 import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
   messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 import { movementList } from "./movements.js";
+import { totalsPanel } from "./totals.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
 const TYPES = { "0x0": "Legacy", "0x1": "Access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Set code (EIP-7702)" };
@@ -29,7 +30,7 @@ export async function transactionView(app, shardText, hash) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const body = slot(h("div", { class: "stack" }));
   const state = slot(h("span", { class: "heading-extra" })), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
-  const tree = callTree(app), moved = movementList(rpc);
+  const tree = callTree(app), moved = movementList(rpc), totals = totalsPanel(rpc, hash);
   let done = false, sent = [], delivered = null;
   const outcomePanel = guarded(async () => {
     const finality = network.finality(shard, int(done.blockNumber));
@@ -93,13 +94,14 @@ export async function transactionView(app, shardText, hash) {
         ["Gas used", h("span", { class: "gas" }, `${count(int(receipt.gasUsed))} of ${count(int(transaction.gas))}`, meter(int(receipt.gasUsed), int(transaction.gas)))],
         ["Gas price", gasPrice(receipt.effectiveGasPrice)],
         ["Contract created", receipt.contractAddress && named(account)]])),
+      (sent.length > 0 || transaction.receiptId) && totals.element,
       panel("Transaction details", requestFacts(transaction, receipt, account)),
       sent.length > 0 && panel("Messages to other shards", [messagePanel.element, messages.element]), panel(`Logs (${receipt.logs.length})`, logs(emitted))]);
     return refresh();
   };
   const refresh = () => {
     if (element.contains(tree.element)) tree.update(shard, hash);
-    return updateAll(outcomePanel, messagePanel);
+    return updateAll(outcomePanel, messagePanel, ...(element.contains(totals.element) ? [totals] : []));
   };
   return { title: "Transaction", element, update };
 }

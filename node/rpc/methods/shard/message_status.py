@@ -76,7 +76,7 @@ async def message_status(
     delivery = None
     returned = None
     if delivered is not None:
-        delivery = _delivery(context, delivered, receipt.destination)
+        delivery = delivery_of(context, delivered, receipt.destination)
         returned = await _returned(context, receipt, delivered, returns_max - 1) if returns_max else None
     state = "crosslinked" if is_crosslinked else "sent"
     status = MessageStatus(
@@ -182,7 +182,8 @@ async def _search_delivery(context: Context, receipt: OutgoingReceipt) -> Receip
         return None
 
 
-def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Delivery:
+def delivery_of(context: Context, delivered: ReceiptView, shard: int) -> Delivery:
+    """Describe the delivery that has this receipt on `shard`."""
     transaction = delivered.transaction
     here = context.backend.shard(shard)
     finalized = context.backend.beacon_head().crosslinks[shard].block if here is None else here.heads().finalized

@@ -101,7 +101,7 @@ class ModelServer:
     async def _result(self, request: Request, arguments: list[object]) -> object:
         if request.shard == len(self._contexts):
             raise Unsupported(f"a step or check calls {request.method} on the beacon chain")
-        if request.method == "shard_getCrossShardTransaction":
+        if request.method in ("shard_getCrossShardTransaction", "shard_getOutcome"):
             raise Unsupported(
                 f"a step or check calls {request.method}, as jobs() does while a message is in flight", option="delay_arrivals"
             )
