@@ -94,7 +94,8 @@ class ShardCost(Record, kw_only=True):
 class Payer(Record, kw_only=True):
     """The coins that an account has spent on an outcome, and got back, on all shards together.
 
-    Coins that the account receives as a recipient are not counted. Neither are payments between contracts within one shard.
+    Coins that the account receives as a recipient are not counted, and neither are payments that contracts make within a shard. That
+    includes change for a call whose fee is refunded on the destination, because no receipt shows it.
     """
 
     account: Data

@@ -19,6 +19,13 @@ def message(**fields: Any) -> Json:
     return usual | {"sent": _STEP | {"transactionHash": HASH, "finalized": True}} | fields
 
 
+def outcome(*messages: Json) -> Json:
+    """Return a result of shard_getOutcome that starts at the first of these delivered messages."""
+    listed = [each | {"sourceBlock": None, "beacon": None, "cost": "0x0", "status": "success"} for each in messages]
+    sums = {"gasUsed": "0x0", "cost": "0x0", "shards": [], "payers": None}
+    return {"status": "success", "finalized": True, "truncated": False, "origin": None, "messages": listed} | sums
+
+
 def crosslink(number: int) -> Json:
     return _STEP | {"block": {"number": hex(number), "hash": HASH}}
 

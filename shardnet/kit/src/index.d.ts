@@ -150,7 +150,7 @@ export interface TreeNode {
 
 /** The calls, events and messages of a transaction on all shards. As a string, it is `text`. */
 export interface CallTree {
-  /** The tree as `shardnet trace` prints it. */
+  /** The tree as `shardnet trace` prints it, without the totals. */
   text: string;
   /** The tree as data, which is never folded. */
   root: TreeNode;

@@ -243,6 +243,37 @@ def test_forged_events_make_no_arrival(page: Page, world: World) -> None:
     assert movements_of(page, world, 0, sent.hash) == [f"{start} Not confirmed from {short(alice)} on Shard 0 to {short(bob)} on Shard 1"]
 
 
+TOTALS = """Object.fromEntries([...document.querySelectorAll('.totals .facts > div')].map((row) =>
+  [row.firstChild.textContent, row.querySelector('.num')?.title ?? row.lastChild.textContent]))"""
+
+
+def test_page_shows_the_totals_of_the_transaction_and_its_messages(page: Page, world: World) -> None:
+    network = world.network
+    alice, bob = network.accounts[:2]
+    before = network.shards[0].balance(alice)
+    data = OUTBOX_CONTRACT.encode_call("callWithCallback", 1, bob, 5, 50_000, 50_000, alice, b"")
+    sent = network.shards[0].send(OUTBOX, data, value=FEE, sender=alice)
+    visit(page, world, f"shard/0/tx/{sent.hash}")
+    expect(page, "document.querySelector('.totals .pill')?.textContent", "So far")
+    network.release_messages()
+    call, result = network.wait_for_messages(sent)
+    gas = [int(each.receipt["gasUsed"], 16) for each in (sent, call, result)]
+    costs = [used * int(each.receipt["effectiveGasPrice"], 16) for used, each in zip(gas, (sent, call, result), strict=True)]
+    paid = FEE + costs[0]
+    totals = {
+        "Total gas used": f"{sum(gas):,}",
+        "Gas by shard": f"{gas[0] + gas[2]:,} on Shard 0{gas[1]:,} on Shard 1",
+        "Total fees": f"{sum(costs)} wei",
+        "Paid": f"{paid} wei",
+        "Refunded": f"{network.shards[0].balance(alice) - before + paid} wei",
+    }
+    expect(page, TOTALS, totals)
+    assert page.evaluate("document.querySelector('.totals .pill')") is None
+    visit(page, world, f"shard/1/tx/{call.id}")
+    page.wait_text("Started by")
+    assert page.evaluate(TOTALS).items() > totals.items()
+
+
 def test_many_tokens_and_messages_cause_a_bounded_number_of_requests(page: Page, world: World) -> None:
     crowd = world.network.create("Crowd", shard=0)
     assert len(movements_of(page, world, 0, crowd.write.gather(60).hash)) == 50

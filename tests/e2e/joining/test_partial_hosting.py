@@ -108,6 +108,29 @@ def test_message_to_an_unhosted_shard_is_tracked_until_delivered(guest: Guest) -
 
 
 @pytest.mark.timeout(480)
+def test_outcome_of_an_unhosted_shards_transaction_equals_that_of_a_full_node(cluster: NodeCluster, guest: Guest) -> None:
+    sender, receiver = known_account(1), new_account()
+    with requests.Session() as session:
+        w3 = Web3(HTTPProvider(guest.url("/shard/1"), session=session))
+        w3.middleware_onion.inject(ExtraDataToPOAMiddleware, layer=0)
+        before = w3.eth.get_balance(sender.address)
+        call = OUTBOX_CONTRACT.encode_call("callWithCallback", 0, receiver.address, 5, 50_000, 50_000, sender.address, b"")
+        receipt = send(w3, sender, to=Web3.to_checksum_address(OUTBOX), value=COIN // 10, gas=400_000, data="0x" + call.hex())
+        name = "0x" + bytes(receipt["transactionHash"]).hex()
+        with guest.client() as client:
+            wait_for("finalized outcome", lambda: (try_call(client, "shard_getOutcome", name) or {}).get("finalized"))
+            outcome = client.call("shard_getOutcome", name)
+            by_id = client.call("shard_getOutcome", outcome["messages"][-1]["id"])
+        spent = before - w3.eth.get_balance(sender.address)
+    full = cluster.client().call("shard_getOutcome", name)
+    for field in ("origin", "shards", "payers"):
+        assert outcome[field] == by_id[field] == full[field]
+    (payer,) = outcome["payers"]
+    assert (outcome["status"], [each["kind"] for each in outcome["messages"]]) == ("success", ["0x3", "0x4"])
+    assert spent == int(payer["paid"], 16) - int(payer["refunded"], 16) == int(outcome["cost"], 16) + 5
+
+
+@pytest.mark.timeout(480)
 def test_subscriptions_and_filters_work_for_an_unhosted_shard(cluster: NodeCluster, guest: Guest) -> None:
     with guest.client("/shard/1") as client:
         check_notifications(guest.url("/shard/1"), client, cluster.client(1, 1), 1)

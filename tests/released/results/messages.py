@@ -35,6 +35,7 @@ def _follow(session: Session, situation: str, built: dict[str, str]) -> str:
     hash = session.send_built(built)["transactionHash"]
     session.wait_until_final(hash)
     session.log(f"shard_getCrossShardTransaction {situation}", hash)
+    session.log(f"shard_getOutcome {situation}", hash)
     return hash
 
 
@@ -79,6 +80,7 @@ def _wait(session: Session) -> None:
         for built in (call, *[transfer] * PAGE)
     ]
     session.log("shard_getCrossShardTransaction in the mempool", first)
+    session.log("shard_getOutcome in the mempool", first)
     session.call("evm_mine")
     session.call("evm_setAutomine", True)
     session.call("dev_settle")

@@ -47,6 +47,7 @@ def _top_up(session: Session) -> None:
         hash = session.send_built(call)["transactionHash"]
         session.wait_until_final(hash)
         status = session.log(f"shard_getCrossShardTransaction {situation}", hash)
+        session.log(f"shard_getOutcome {situation}", hash)
     session.log("beacon_getBlock with a crosslink", status["receipts"][0]["crosslink"]["block"]["number"])
 
 

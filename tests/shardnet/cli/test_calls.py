@@ -40,21 +40,26 @@ def life(kind: str, status: str, name: str, amount: int = 5, **more: Any) -> dic
     )
 
 
-def calling(
-    lives: dict[str, Any], logs: list[Any] | None = None, limits: int = LIMITS, terms: int = 10**9, **parameters: str
-) -> FakeClient:
+def calling(lives: dict[str, Any], limits: int = LIMITS, terms: int = 10**9, **parameters: str) -> FakeClient:
     def storage(account: str, slot: str, block: str) -> str:
         return hex(limits if int(slot, 16) == OUTBOX_CONTRACT.slots["limits"] else terms)
 
     def receipt(name: str) -> dict[str, Any]:
         found = {"blockNumber": "0x5", "blockHash": HASH, "status": "0x1", "gasUsed": "0x5208", "effectiveGasPrice": hex(10**9)}
-        return found | {"transactionHash": name, "logs": (logs or []) if name == DELIVERED else []}
+        return found | {"transactionHash": name, "logs": []}
+
+    def outcome(id: str, from_origin: bool) -> dict[str, Any]:
+        """Return the call, a message that the callee has sent itself, and the reply if there is one."""
+        call = lives[HASH]["receipts"][0] | {"parent": None}
+        replies = [call | {"id": REFUND_ID, "parent": id, "sender": "0x" + OUTBOX.hex()}] if REFUND_ID in lives else []
+        return results.outcome(call, call | {"id": "0x" + "0d" * 32, "parent": id}, *replies)
 
     return client(
         eth_getStorageAt=storage,
         eth_call=lambda call, block: hex(QUOTE),
         eth_getTransactionReceipt=receipt,
         shard_getCrossShardTransaction=lives.get,
+        shard_getOutcome=outcome,
         beacon_getParameters=lambda: parameters_result(**parameters),
     )
 
@@ -101,8 +106,7 @@ def test_call_to_an_account_without_code_warns_that_nothing_ran() -> None:
 
 
 def test_failed_call_is_tracked_until_its_refund_arrives() -> None:
-    log = {"address": "0x" + OUTBOX.hex(), "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), REFUND_ID]}
-    fake = calling({HASH: life("0x2", "0x0", DELIVERED), REFUND_ID: life("0x0", "0x1", REFUNDED, COIN * 3 // 2)}, [log])
+    fake = calling({HASH: life("0x2", "0x0", DELIVERED), REFUND_ID: life("0x0", "0x1", REFUNDED, COIN * 3 // 2)})
     steps, sentences = TransactionTracker(fake, call(), 60.0).steps(), []
     with pytest.raises(NotCompleted) as failed:
         sentences.extend(step.sentence for step in steps)
@@ -116,14 +120,9 @@ def test_failed_call_is_tracked_until_its_refund_arrives() -> None:
     ]
 
 
-SENT_HOME = {"address": "0x" + OUTBOX.hex(), "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), REFUND_ID]}
-
-
 def test_call_with_a_callback_is_tracked_until_the_callback_runs() -> None:
     lives = {HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED)}
-    # The callee sent its own message first. The result is the last log.
-    onward = SENT_HOME | {"topics": [SENT_HOME["topics"][0], "0x" + "0d" * 32]}
-    fake = calling(lives, [onward, SENT_HOME])
+    fake = calling(lives)
     steps = list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     assert [step.name for step in steps] == [
         "sent",
@@ -148,7 +147,7 @@ def test_call_with_a_callback_is_tracked_until_the_callback_runs() -> None:
 
 
 def test_under_rules_version_2_call_with_callback_takes_the_amount_as_an_argument() -> None:
-    fake = calling({HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED)}, [SENT_HOME], rulesVersion="0x2")
+    fake = calling({HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED)}, rulesVersion="0x2")
     assert list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     selector, kinds = OUTBOX_CONTRACT.methods["callWithCallback"]
     data = bytes(sent(fake)[0]["data"])
@@ -158,7 +157,7 @@ def test_under_rules_version_2_call_with_callback_takes_the_amount_as_an_argumen
 
 def test_failed_callback_is_reported_as_an_error() -> None:
     lives = {HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x0", REFUNDED)}
-    steps, told = TransactionTracker(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
+    steps, told = TransactionTracker(calling(lives), call(callback_gas=50_000), 60.0).steps(), []
     with pytest.raises(NotCompleted, match=r"^the call succeeded on shard 1, but its callback failed on shard 0$"):
         told.extend(step.name for step in steps)
     assert told[-2:] == ["callback failed", "finalized"]
@@ -166,7 +165,7 @@ def test_failed_callback_is_reported_as_an_error() -> None:
 
 def test_failed_call_with_a_callback_reports_the_refund_recipient() -> None:
     lives = {HASH: life("0x3", "0x0", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED, COIN, refundTo="0x" + "77" * 20)}
-    steps, told = TransactionTracker(calling(lives, [SENT_HOME]), call(callback_gas=50_000), 60.0).steps(), []
+    steps, told = TransactionTracker(calling(lives), call(callback_gas=50_000), 60.0).steps(), []
     with pytest.raises(NotCompleted) as failed:
         told.extend(step.name for step in steps)
     assert str(failed.value) == f"the call failed on shard 1: 1 coins returned to 0x{'77' * 20} on shard 0"

@@ -85,7 +85,7 @@ def test_transaction_within_a_shard_is_tracked_until_finalized() -> None:
 @pytest.mark.parametrize("wait", ["included", "safe"])
 def test_tracking_stops_at_the_requested_stage(wait: str) -> None:
     assert names(client(), wanted(wait=wait))[-1] == wait
-    fake = client(shard_getCrossShardTransaction=lambda name: None)
+    fake = client(shard_getOutcome=lambda name, from_origin: None)
     *_, last, advice = TransactionTracker(fake, wanted(wait=wait, to_shard=1), HANG_TIMEOUT_SECONDS).steps()
     assert last.name == wait
     assert (advice.name, advice.sentence) == (ADVICE, "not delivered on shard 1 yet; --wait finalized follows a message to its end")

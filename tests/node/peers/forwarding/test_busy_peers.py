@@ -24,6 +24,7 @@ RAW = "0x" + SIGNED["legacy"].hex()
 HASH = "0x" + keccak256(SIGNED["legacy"]).hex()
 SEARCHES = [
     ("shard_getCrossShardTransaction", UNKNOWN),
+    ("shard_getOutcome", UNKNOWN),
     ("shard_getReceiptProof", UNKNOWN),
     ("shard_getBalances", ADDRESS),
     ("shard_getMove", UNKNOWN),

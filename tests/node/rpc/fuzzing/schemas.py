@@ -52,6 +52,7 @@ PARAMETERS: dict[str, list[Schema]] = {
     "shard_getRevenue": [{"type": "string"}, UINT],
     "shard_getRecordedLoad": [UINT, COUNT],
     "shard_getCrossShardTransaction": [HASH],
+    "shard_getOutcome": [HASH, {"type": "boolean"}],
     "shard_getDroppedTransaction": [HASH],
     "shard_getPendingReceipts": [SHARD, SHARD, {"type": "object", "properties": {"from": UINT, "limit": COUNT}}],
     "shard_buildTransfer": [SHARD, ADDRESS, UINT, UINT],

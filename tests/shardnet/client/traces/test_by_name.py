@@ -84,10 +84,10 @@ def test_trace_does_not_wait_for_held_messages(network: Network, command: Comman
 def test_trace_prints_the_tree_after_a_timeout(network: Network, command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
     wait = MessageWaiter.wait
     monkeypatch.setattr(MessageWaiter, "wait", lambda self, deadline: wait(self, 0))
-    monkeypatch.setattr(MessageWaiter, "_finish", lambda self, name: False)
+    monkeypatch.setattr(MessageWaiter, "_finish", lambda self, message: False)
     out, err = command(*SEND, SHOP, "--value", 1.1, "buy", 1, "--trace", code=1)
     assert "call to shard 1" in out
-    assert "a message is not delivered after" in err
+    assert "2 messages are not delivered after" in err
 
 
 def test_trace_prints_the_tree_of_a_transaction_that_fails_once_mined(network: Network, command: Command) -> None:

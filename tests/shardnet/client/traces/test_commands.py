@@ -126,22 +126,13 @@ def test_trace_and_send_say_that_a_message_is_held(network: Network, command) ->
     assert "after 0.1 s: the message is held" in text
 
 
-@pytest.mark.parametrize(
-    ("limit", "value", "words"),
-    [("MESSAGES_MAX", 1, "trace that hash for this part"), ("LINES_MAX", 1, "further calls and events"), ("DEPTH_MAX", 2, "further calls")],
-)
+@pytest.mark.parametrize(("limit", "value", "words"), [("LINES_MAX", 1, "further calls and events"), ("DEPTH_MAX", 2, "further calls")])
 def test_trace_command_reports_a_truncated_trace(
     network: Network, command, monkeypatch: pytest.MonkeyPatch, limit: str, value: int, words: str
 ) -> None:
     name = network.send(call(TWICE, message(COUNTER, 150_000)))
     monkeypatch.setattr(mined, limit, value)
     assert words in command("trace", name)
-
-
-def test_trace_limits_how_many_parent_messages_it_follows(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
-    status = network.status(network.send(buy(1)))
-    monkeypatch.setattr(mined, "ANCESTORS_MAX", 1)
-    assert f"sent by {status['id']}: trace that hash" in command("trace", status["returned"]["id"])
 
 
 def test_trace_shows_the_revert_reason_even_if_the_node_cannot_trace(network: Network) -> None:
@@ -275,16 +266,9 @@ def test_incomplete_dry_run_is_no_success(network: Network, command, monkeypatch
     assert "not every message was simulated" in command(*flood(network, TWICE, 2), "--dry-run", code=1)
 
 
-def test_failure_that_the_tree_leaves_out_gets_its_own_command(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mined, "MESSAGES_MAX", 1)
-    text = command(*flood(network, TWICE, 1), "--trace", code=1)
-    hidden = text.partition("a message failed: the tree is incomplete, but ")[2].partition(" trace ")[2][:66]
-    assert ("reverted" in text, "reverted" in command("trace", hidden)) == (False, True)
-
-
 def test_coins_of_an_alias_are_shown_as_a_transfer_to_its_owner(network: Network, command) -> None:
     network.shards[1].call("dev_setBalance", "0x" + alias_of(0, bytes.fromhex(ME[2:])).hex(), hex(7 * COIN))
     sending = ("send", "--from", 0, "--to", COUNTER, "--to-shard", 1, "--gas", 150_000)
     for option in ("--dry-run", "--trace"):
         text = command(*sending, option)
-        assert ("7 coins for 0xf39f…2266 from its alias" in text, "refund" in text) == (True, False)
+        assert ("7 coins for 0xf39f…2266 from its alias" in text, "refund to" in text) == (True, False)
