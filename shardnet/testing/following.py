@@ -14,7 +14,7 @@ from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part, pa
 from shardnet.client.adapters.directory import read, standard_of
 from shardnet.client.adapters.jobs import job_ids_in, read_job
 from shardnet.client.adapters.lost import is_missing
-from shardnet.client.api.held import call_data_of, kind_name
+from shardnet.client.api.held import kind_name
 from shardnet.client.api.outcomes import KnownMessages
 from shardnet.client.sender import NotCompleted, poll
 from shardnet.client.traces.waiting import sent_ids
@@ -85,7 +85,7 @@ class _Follower:
             return
         hash = receipt["transactionHash"]
         sent = self._poll(partial(self._known.sent_by, hash), f"the node does not report the messages of {hash}")
-        ids = [(each, carried_id(each.sender, each.to, call_data_of(each.kind, each.data))) for each in sent]
+        ids = [(each, carried_id(each.sender, each.to, bytes.fromhex(each.data[2:]))) for each in sent]
         carriers = [(each, id) for each, id in ids if id and self._is_adapter(shard, each.to)]
         carried = {each.id: id for each, id in carriers}
         escrows = {(each.to, escrow_of(each.to, id)) for each, id in carriers}
@@ -108,7 +108,7 @@ class _Follower:
         """Wait for a part of the message `id`. If it is lost and no later copy has arrived, list the message's job as failed."""
         __tracebackhide__ = True
         destination = int(sent.destination)
-        data = call_data_of(sent.kind, sent.data)
+        data = bytes.fromhex(sent.data[2:])
         carrier = self._delivery(destination, sent.id)
         if not is_part(data) or not is_lost(carrier):
             return

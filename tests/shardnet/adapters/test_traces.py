@@ -68,7 +68,7 @@ def test_full_tree_and_json_have_every_call(network, command):
     hash = trees.compose_with_coins_and_a_native_drop(network)
     full = command("trace", hash, "--full").out
     tree = list(nodes(json.loads(command("trace", hash, "--json", "--fold-inbox").out)))
-    assert len(tree) == len(full.splitlines())
+    assert len(tree) == len(trees.without_totals(full).splitlines())
     hidden = ("Inbox.messageSender(", "Outbox.send{", ".runJob(", ".proceed(", "new contract", ".allowInitializePath(", "event JobDone(")
     assert [text for text in hidden if text not in full] == []
     receive, compose = (each for each in tree if each["type"] == "job")

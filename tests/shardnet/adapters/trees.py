@@ -33,10 +33,14 @@ def recorder(network: Network, mode: Mode = Mode.ACCEPT, name: str = "Recorder")
     return found
 
 
+def without_totals(printed: str) -> str:
+    return printed.partition("\n\n")[0]
+
+
 def outline(tree: str) -> str:
     """Reduce a printed tree to the kind of each line and its failure mark, indented by one space per level. Drop the first line."""
     lines = []
-    for line in tree.splitlines()[1:]:
+    for line in without_totals(tree).splitlines()[1:]:
         prefix, text = re.fullmatch(r"([│├└─ ]*)(.*)", line).groups()
         if text.startswith("job "):
             label = "job " + re.search(r"done|failed|fails|succeeds|blocked|waiting|waits|sent again|undelivered(?=:)", text)[0]

@@ -31,7 +31,7 @@ def test_trace_returns_the_tree_of_the_command(network: Network, project: Path) 
     tree = network.trace(sent)
     command = (sys.executable, "-m", "shardnet", "trace", sent.hash, "--rpc", network.url)
     assert "Counter.add(30) ✗ reverted: OverLimit(30, 10) at src/Counter.sol:" in tree.text
-    assert f"{tree}\n" == run(project, *command)
+    assert run(project, *command).startswith(f"{tree}\n\ntotal: ")
     assert tree.root == json.loads(run(project, *command, "--json"))
     assert network.trace(network.wait_for_messages(sent)[1]) == network.trace(bytes.fromhex(sent.hash[2:])) == tree
     assert "Inbox." in tree.text
@@ -48,7 +48,7 @@ def test_endless_recursion_has_a_tree(network: Network, project: Path) -> None:
     sent = shard.send(calls_itself, b"", gas=30_000_000)
     # The command runs with Python's default recursion limit.
     text = run(project, sys.executable, "-m", "shardnet", "trace", sent.hash, "--rpc", network.url)
-    assert text == f"{network.trace(sent)}\n"
+    assert text.startswith(f"{network.trace(sent)}\n\ntotal: ")
     assert len(text.splitlines()) > DEPTH_MAX
 
 
