@@ -12,11 +12,14 @@ from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.api.messages import get_message
+from shardnet.client.api.outcomes import get_caused
+from shardnet.client.api.reading import Caller
 from shardnet.client.calls import explain_delivery
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import BatchClient, ShardClient
 from shardnet.client.sender import NotCompleted
 from shardnet.client.traces.calls import describe_failure, from_hex
+from shardnet.client.traces.tree import OUTBOX
 
 CREDIT = 0
 WITH_CALLBACK = 3
@@ -42,6 +45,14 @@ def read_delivered(destination: ShardClient, id: str) -> DeliveredMessage:
     if delivered is None:
         raise NotCompleted(f"the node reports no delivery of message {id}: use a node that has the blocks of both shards")
     return delivered
+
+
+def replies_to(client: Caller, id: str) -> list[str] | None:
+    """Return the id of the refund or result that a call has sent back, in a list that may be empty. Return None until the call has run."""
+    messages = get_caused(client, id)
+    if not messages or not messages[0].has_run:
+        return None
+    return [each.id for each in messages if each.parent == id and each.sender == OUTBOX]
 
 
 def failure_of(client: BatchClient, delivered: DeliveredMessage, abis: Callable[[], Abis]) -> str:

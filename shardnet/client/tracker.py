@@ -17,7 +17,6 @@ from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.api.messages import get_messages, simulate_transaction
-from shardnet.client.api.outcomes import get_caused
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -30,6 +29,7 @@ from shardnet.client.deliveries import (
     problems_of,
     ran_nothing,
     reason_of,
+    replies_to,
 )
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins, with_checksum
@@ -350,15 +350,10 @@ class TransactionTracker:
 
     def _follow_return(self, id: str) -> Generator[Step, None, DeliveredMessage | None]:
         """Follow the reply (a refund or result) to the delivered call `id`. Return the reply, or None if there is none."""
-
-        def once_run() -> list[CausedMessage] | None:
-            messages = get_caused(self._client, id)
-            return messages if messages and messages[0].has_run else None
-
-        messages = self._wait(f"not delivered on shard {self._request.to_shard}", once_run)
-        reply = next((each.id for each in messages if each.parent == id and each.sender == OUTBOX), None)
-        if reply is None:
+        replies = self._wait(f"not delivered on shard {self._request.to_shard}", lambda: replies_to(self._client, id))
+        if not replies:
             return None
+        reply = replies[0]
         returned = yield from self._follow_delivery(reply, self._request.shard)
         yield self._wait_for_finality(reply, returned.delivery.transaction_hash, self._request.shard)
         return returned

@@ -53,6 +53,7 @@ class _Walk:
         self._from_origin = from_origin
         self._parameters = context.backend.genesis.parameters
         self._deadline = trio.current_time() + limits.OUTCOME_SECONDS_MAX
+        self._is_spent = False
         self._path: set[bytes] = set()
         """The ids of the requested message and of its ancestors."""
         self._deliveries: dict[bytes, Mined] = {}
@@ -73,6 +74,7 @@ class _Walk:
             if parent is None or not self._from_origin:
                 return message
             if parent.is_delivery and (len(self._path) >= limits.OUTCOME_ANCESTORS_MAX or message.transaction_hash in self._path):
+                self._context.observe.limit_hit("outcome_ancestors_max")
                 return message
             hash = message.transaction_hash
             found = parent
@@ -104,7 +106,9 @@ class _Walk:
         while queue:
             sent = queue.popleft()
             message = _unchecked(sent)
-            if sent.id in self._path or not self._is_spent(len(messages)):
+            if not self._is_spent:
+                self._check_limits(len(messages))
+            if sent.id in self._path or not self._is_spent:
                 message = await self._checked(sent, message)
             if sent.id in self._deliveries:
                 queue += self._list(self._deliveries[sent.id].sent)
@@ -117,9 +121,18 @@ class _Walk:
         """Note messages, and return the new ones. Only a forged receipt repeats an id."""
         return [each for each in sent if self._listed.setdefault(each.id, each) is each]
 
-    def _is_spent(self, count: int) -> bool:
-        is_large = count >= limits.OUTCOME_MESSAGES_MAX or self._reader.log_bytes > limits.OUTCOME_BYTES_MAX
-        return is_large or trio.current_time() > self._deadline
+    def _check_limits(self, count: int) -> None:
+        """Note and report the first limit that the walk has reached after `count` messages."""
+        observe = self._context.observe
+        if count >= limits.OUTCOME_MESSAGES_MAX:
+            observe.limit_hit("outcome_messages_max")
+        elif self._reader.log_bytes > limits.OUTCOME_BYTES_MAX:
+            observe.limit_hit("outcome_bytes_max")
+        elif trio.current_time() > self._deadline:
+            observe.limit_hit("outcome_seconds_max")
+        else:
+            return
+        self._is_spent = True
 
     async def _checked(self, sent: OutgoingReceipt, message: CausedMessage) -> CausedMessage:
         """Return an unchecked message with its present status. Note its delivery."""
