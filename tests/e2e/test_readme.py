@@ -57,8 +57,8 @@ shardnet() {
 
 
 def pattern_of(line: str) -> str:
-    """Return a pattern for a line of the README's output. Hashes, refunds, block numbers and durations may differ."""
-    varying = r"(0x[0-9a-f]{64}|0x\w{4}…\w{4}|(?<=refunds )[\d.]+|(?<=block )\d+|^ *[\d.]+(?= s ))"
+    """Return a pattern for a line of the README's output. Hashes, fees, block numbers and durations may differ."""
+    varying = r"(0x[0-9a-f]{64}|0x\w{4}…\w{4}|(?<=refunds )[\d.]+|0\.\d{6,}|(?<=paid )[\d.]+|(?<=block )\d+|^ *[\d.]+(?= s ))"
     parts = re.split(varying, line)
     return "".join(re.escape(part) if index % 2 == 0 else _form_of(part) for index, part in enumerate(parts))
 
