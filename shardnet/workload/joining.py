@@ -71,7 +71,7 @@ class Joiner:
         action.parts.append(part)
         self._joined.append((action, part))
         if receipt["status"] != "0x1":
-            action.failure = action.failure or partial(self._explain, part, receipt)
+            action.failure = action.failure or partial(self._explain, part)
         for message in messages:
             self.expect(message.id, action, Cause(message.kind, shard, message.to, message.data, time))
         for job, event in self._jobs_in(shard, receipt).items():
@@ -86,10 +86,10 @@ class Joiner:
         logs = [log for log in receipt["logs"] if len(log["topics"]) == 2 and log["topics"][0] in self._job_topics]
         return {(shard, log["address"], log["topics"][1]): log for log in logs}
 
-    def _explain(self, part: Part, receipt: Receipt) -> str:
+    def _explain(self, part: Part) -> str:
         shard = self._shards[part.shard]
         if part.cause.is_delivery:
-            reason = delivered_message(part.hash, self._shards[part.cause.source], shard, receipt).reason
+            reason = delivered_message(shard, part.hash).reason
             return f"its {'callback' if part.cause.kind == 'result' else part.cause.kind} failed on shard {part.shard}: {reason}"
         return str(shard.failure(part.hash))
 

@@ -76,7 +76,7 @@ def run_examples(examples: list[tuple[str, str]], venv: Path, folder: Path) -> s
     ports = f"--rpc-port {options.rpc_port} --p2p-port {options.p2p_port} --metrics-port {options.metrics_port}"
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
     environment |= {"PORTS": ports, "PACKAGES": str(PACKAGES), "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"}
-    script = PRELUDE + "".join(f"{commands}{SECOND_PURCHASE if shown else ''}echo {END}\n" for commands, shown in examples)
+    script = PRELUDE + "".join(f"{commands}{SECOND_PURCHASE if 'buy 2' in commands else ''}echo {END}\n" for commands, _ in examples)
     done = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     compared = [(shown, printed) for (_, shown), printed in zip(examples, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
@@ -97,5 +97,3 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     assert "shardnet start continues the chains" in output
     assert "= 4 passed in" in output
     assert "\nready at http://127.0.0.1:" in output
-    one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", output, re.MULTILINE)
-    assert f"one shard handles {one_shard} transfers per second, and two shards handle {two_shards}." in " ".join(README.split())

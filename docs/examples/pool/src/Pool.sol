@@ -27,7 +27,7 @@ contract Pool is ShardERC20App {
     mapping(bytes32 id => Trader) private payouts;
 
     constructor(IShardERC20 money_, IShardERC20 token_) {
-        require(money_ != token_, "the two assets must differ");
+        require(address(money_) != address(token_), "the two assets must differ");
         money = money_;
         token = token_;
     }
@@ -107,7 +107,7 @@ contract Pool is ShardERC20App {
     /// Update the reserves for a sale of `amount`, and return what the seller gets.
     function trade(IShardERC20 sold, uint256 amount, uint256 minimum) private returns (IShardERC20 bought, uint256 proceeds) {
         require(totalShares > 0, "the pool is empty");
-        bought = sold == money ? token : money;
+        bought = address(sold) == address(money) ? token : money;
         uint256 net = amount * (10_000 - LIQUIDITY_BP) / 10_000;
         proceeds = reserves[bought] * net / (reserves[sold] + net);
         require(proceeds > 0 && proceeds >= minimum, "less than asked for");
