@@ -15,6 +15,7 @@ class Limit(StrEnum):
     RATE = "offered rate"
     NODES = "the nodes"
     CLIENT = "this client"
+    FAILURES = "failures"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +76,10 @@ class BreakEven:
     """None if they are still faster at 100%."""
     is_steady: bool
     """Whether all rows that it is based on are steady."""
+    has_failures: bool
+    """Whether actions have failed in one of those rows."""
+    is_full: bool
+    """Whether the load has filled the blocks in all of them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

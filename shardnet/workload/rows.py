@@ -77,6 +77,7 @@ def _row(driver: Driver, cross_percent: int, meter: Meter, light: Meter, known_l
             crossing_wait_seconds=median(waits.crossing_waits) if waits.crossing_waits else None,
         )
 
+    has_only_failures = meter.total.failed and not meter.total.succeeded
     return Row(
         shards=len(driver.shards),
         cross_percent=cross_percent,
@@ -86,5 +87,5 @@ def _row(driver: Driver, cross_percent: int, meter: Meter, light: Meter, known_l
         blocks=max(len(shard.successes) for shard in meter.shards),
         is_steady=meter.is_steady,
         halves=meter.halves,
-        bottleneck=find_bottleneck(meter, driver.engine, driver.shards, known_limit),
+        bottleneck=find_bottleneck(meter, driver.engine, driver.shards, Limit.FAILURES if has_only_failures else known_limit),
     )

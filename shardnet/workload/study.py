@@ -84,7 +84,7 @@ class _Subject:
         for percent in self._request.cross_percents if self.probe.follows_shard else [0]:
             self.measure(percent, per_second)
 
-    def break_even(self, baseline: Row) -> BreakEven:
+    def break_even(self, baseline: Row) -> BreakEven | None:
         """Search for the break-even share. Predictions are scaled by how far a measured row has stayed below its own."""
         predicted = self.driver.costs.actions_per_block
         percent, row = next(iter(self.rows.items()))
@@ -117,7 +117,7 @@ def study_in_rounds(
         baseline = subjects[0].rows[0] if subjects[0].shards == 1 else None
         comparable = [each for each in subjects if each.probe.follows_shard]
         break_even = [each.break_even(baseline) for each in comparable] if baseline and baseline.total.succeeded else []
-    return _study(subjects, break_even)
+    return _study(subjects, [each for each in break_even if each is not None])
 
 
 def _choose_gas_limit(wanted: int | None, subjects: Sequence[_Subject]) -> int:

@@ -145,3 +145,17 @@ def action_send(app, user, shard, random):
 """
     with pytest.raises(UserError, match="action_send always fails: its job failed on shard 1"):
         measure(source, [2])
+
+
+@pytest.mark.release
+def test_a_workload_that_sells_out_gets_no_verdict():
+    source = f"""{grinding(200_000, 200_000)}
+import itertools
+count, grind = itertools.count(), action_grind
+def action_grind(mill, user, shard, random):
+    mill.on[user.shard].write.jam(int(len(mill.on) > 1 and next(count) >= 8), gas=500_000)
+    grind(mill, user, shard, random)
+"""
+    study = measure(source, [1, 2], users=1, blocks=4, gas_limit=2_000_000)
+    assert (study.break_even, study.rows[-1].bottleneck.limit) == ([], Limit.FAILURES)
+    assert describe(study).endswith("2 shards cannot be compared with one, because a row has no successful action.")

@@ -66,6 +66,8 @@ def _limit(row: Row) -> str:
     function = "" if found.function is None else f", {found.function_share:.0%} by {found.function}"
     if found.limit in (Limit.GAS, Limit.DELIVERIES):
         return f"{found.limit} on shard {found.shard}{function}"
+    if found.limit is Limit.FAILURES:
+        return found.limit
     if found.limit is Limit.OUTBOX:
         return f"Outbox on shard {found.shard}"
     return f"{found.limit} (shard {found.shard} is {found.block_share:.0%} full{function})"
@@ -102,22 +104,50 @@ def _caveats(study: Study) -> Iterator[str]:
 
 
 def _verdicts(study: Study) -> list[str]:
-    if study.follows_shard:
-        return [_verdict(each) for each in study.break_even]
-    baseline = study.rows[0].total.actions_per_second if study.rows[0].shards == 1 else 0
-    compared = study.rows[1:] if baseline else []
-    ratios = [f"{row.shards} shards reach {row.total.actions_per_second / baseline:.2f} times the rate of one." for row in compared]
-    return ["The actions cross equally often whatever their argument `shard` is, so there is no break-even share.", *ratios]
+    baseline = study.rows[0]
+    compared = {row.shards: row for row in study.rows if row.shards > 1 and baseline.shards == 1}
+    if not study.follows_shard:
+        ratios = [_ratio(row, baseline) for row in compared.values()]
+        return ["The actions cross equally often whatever their argument `shard` is, so there is no break-even share.", *ratios]
+    found = {each.shards: each for each in study.break_even}
+    return [_verdict(found[shards]) if shards in found else _no_verdict(shards) for shards in compared]
+
+
+def _no_verdict(shards: int) -> str:
+    return f"{shards} shards cannot be compared with one, because a row has no successful action."
+
+
+def _ratio(row: Row, baseline: Row) -> str:
+    if not (row.total.succeeded and baseline.total.succeeded):
+        return _no_verdict(row.shards)
+    doubts = _doubts(
+        is_steady=row.is_steady and baseline.is_steady,
+        has_failures=row.total.failed + baseline.total.failed > 0,
+        is_full=Limit.RATE not in (row.bottleneck.limit, baseline.bottleneck.limit),
+    )
+    ratio = row.total.actions_per_second / baseline.total.actions_per_second
+    return f"{row.shards} shards reach {ratio:.2f} times the rate of one.{doubts}"
+
+
+def _doubts(*, is_steady: bool, has_failures: bool, is_full: bool) -> str:
+    """Return the sentence that follows a verdict if its rows may mislead, with a leading space."""
+    doubts = {
+        "a rate that is not steady": not is_steady,
+        "a row in which actions failed": has_failures,
+        "a load that did not fill the blocks": not is_full,
+    }
+    found = [doubt for doubt, applies in doubts.items() if applies]
+    return f" This rests on {', and on '.join(found)}." if found else ""
 
 
 def _verdict(found: BreakEven) -> str:
-    doubt = "" if found.is_steady else " This rests on a rate that is not steady."
+    doubts = _doubts(is_steady=found.is_steady, has_failures=found.has_failures, is_full=found.is_full)
     if found.faster_at_percent is None:
-        return f"{found.shards} shards are no faster than one, even with --cross 0%.{doubt}"
+        return f"{found.shards} shards are no faster than one, even with --cross 0%.{doubts}"
     if found.not_faster_at_percent is None:
-        return f"{found.shards} shards are faster than one, even with --cross 100%.{doubt}"
+        return f"{found.shards} shards are faster than one, even with --cross 100%.{doubts}"
     shares = f"if {found.faster_at_percent}% of the actions use another shard, but not if {found.not_faster_at_percent}% do"
-    return f"{found.shards} shards are faster than one {shares}.{doubt}"
+    return f"{found.shards} shards are faster than one {shares}.{doubts}"
 
 
 def draw_chart(path: Path, study: Study) -> str:
