@@ -88,6 +88,8 @@ class Study:
 
     is_real: bool
     """True for a running network, and False for rounds on `shardnet dev`."""
+    offered_rate: float | None
+    """The actions per second of `--rate`, or None at full speed."""
     gas_limit: int
     block_seconds: float
     highest_base_fee_wei: int

@@ -52,8 +52,8 @@ def measure_fixed_rate(driver: Driver, probe: Probe, cross_percent: int, blocks:
     load.run(probe.crossing_seconds / driver.engine.block_seconds + SETTLING_BLOCKS)
     meter = load.run(blocks)
     driver.drain()
-    ended_per_second = (meter.total.succeeded + meter.total.failed) / (blocks * driver.engine.block_seconds)
-    keeps_up = ended_per_second >= (1 - TOLERANCE - 1 / blocks) * per_second
+    offered = per_second * blocks * driver.engine.block_seconds
+    keeps_up = meter.total.succeeded + meter.total.failed >= math.floor((1 - TOLERANCE - 1 / blocks) * offered)
     return _row(driver, cross_percent, meter, meter, Limit.RATE if keeps_up else _client_limit(load))
 
 

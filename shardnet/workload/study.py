@@ -117,7 +117,7 @@ def study_in_rounds(
         baseline = subjects[0].rows[0] if subjects[0].shards == 1 else None
         comparable = [each for each in subjects if each.probe.follows_shard]
         break_even = [each.break_even(baseline) for each in comparable] if baseline and baseline.total.succeeded else []
-    return _study(subjects, [each for each in break_even if each is not None])
+    return _study(subjects, [each for each in break_even if each is not None], None)
 
 
 def _choose_gas_limit(wanted: int | None, subjects: Sequence[_Subject]) -> int:
@@ -142,13 +142,14 @@ def study_running(request: Request, url: str, chain_id: int, payer: str, per_sec
             raise InvalidConfig("--rpc", "shardnet dev has no block time to measure against: leave out --rpc, or use shardnet start")
         subject = _Subject(request, network, payer, Running, display)
         subject.measure_requested(per_second)
-    return _study([subject], [])
+    return _study([subject], [], per_second)
 
 
-def _study(subjects: Sequence[_Subject], break_even: list[BreakEven]) -> Study:
+def _study(subjects: Sequence[_Subject], break_even: list[BreakEven], offered_rate: float | None) -> Study:
     engine = subjects[0].driver.engine
     return Study(
         is_real=engine.is_real,
+        offered_rate=offered_rate,
         gas_limit=engine.gas_limit,
         block_seconds=engine.block_seconds,
         highest_base_fee_wei=engine.highest_base_fee_wei,

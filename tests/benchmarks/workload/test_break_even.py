@@ -15,9 +15,9 @@ def row(rate, is_steady=True, *, shards=2, failed=0, limit=Limit.GAS):
     return Row(shards=shards, total=total, is_steady=is_steady, bottleneck=bottleneck, **others)
 
 
-def report(rows, break_even=(), *, follows_shard=True, is_real=False):
-    blocks = {"gas_limit": 1, "block_seconds": 1, "highest_base_fee_wei": 1}
-    return describe(Study(is_real=is_real, follows_shard=follows_shard, rows=rows, break_even=list(break_even), **blocks))
+def report(rows, break_even=(), *, follows_shard=True, offered_rate=None):
+    blocks = {"gas_limit": 1, "block_seconds": 1, "highest_base_fee_wei": 1, "is_real": offered_rate is not None}
+    return describe(Study(offered_rate=offered_rate, follows_shard=follows_shard, rows=rows, break_even=list(break_even), **blocks))
 
 
 @pytest.mark.parametrize("predicted", [-1, 22, 60, 200])
@@ -45,3 +45,7 @@ def test_a_verdict_does_not_blame_the_shards_for_a_misleading_row(other, ending,
     baseline = row(100, shards=1)
     found = find_break_even(baseline, lambda percent: 0, lambda percent: other)
     assert report([baseline, other], filter(None, [found]), follows_shard=follows_shard).endswith(ending)
+
+
+def test_the_waits_of_a_rate_that_is_too_high_are_not_said_to_be_those_of_a_light_load():
+    assert "cross-shard actions, at the offered rate." in report([row(50, limit=Limit.NODES)], offered_rate=500)

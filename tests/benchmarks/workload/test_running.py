@@ -35,3 +35,6 @@ def test_real_nodes_charge_the_same_gas_and_a_second_run_reuses_the_users_coins(
         local_gas = 31_500
         crossing_gas = 2 * expected.total.gas - local_gas
         assert row["total"]["gas"] == pytest.approx((1 - share) * local_gas + share * crossing_gas, rel=0.05)
+        code, output, errors = run("--rate", "0.1")
+        assert code == 0, errors
+        assert json.loads(output)["rows"][0]["bottleneck"]["limit"] == "offered rate"

@@ -90,8 +90,7 @@ def _failures(study: Study) -> Iterator[str]:
 
 
 def _caveats(study: Study) -> Iterator[str]:
-    is_paced = any(row.bottleneck.limit is Limit.RATE for row in study.rows) and study.is_real
-    load = "" if is_paced else f", at {LIGHT_SHARE:.0%} of the row's rate"
+    load = f", at {LIGHT_SHARE:.0%} of the row's rate" if study.offered_rate is None else ", at the offered rate"
     yield f"Gas and coins include an action's messages. Waits are medians of local / cross-shard actions{load}."
     if study.is_real:
         per_block = ", ".join(f"{row.actions_per_block:,.1f}" for row in study.rows)
