@@ -58,14 +58,14 @@ class Engine:
     block_seconds: float
 
     def __init__(self, network: Network) -> None:
-        self._clients = patient_clients(network)
-        self._parameters = get_parameters(self._clients[0])
+        self.clients = patient_clients(network)
+        self._parameters = get_parameters(self.clients[0])
         limits = self._parameters.active_limits or {}
         self.messages_max = int(limits.get("receiptsPerBlockMax", self._parameters.receipts_per_block_max))
         """The number of messages that one block may send."""
         self.delivery_share = int(self._parameters.inbound_gas_share_percent) / 100
         """The share of a block's gas that deliveries may take."""
-        self.gas_limit = int(self._clients[0].call("eth_getBlockByNumber", "latest", False)["gasLimit"], 16)
+        self.gas_limit = int(self.clients[0].call("eth_getBlockByNumber", "latest", False)["gasLimit"], 16)
         self.base_fee_wei = BASE_FEE_WEI
         """The highest base fee among the shards' newest blocks."""
         self.highest_base_fee_wei = 0
@@ -102,17 +102,17 @@ class Rounds(Engine):
     def set_gas_limit(self, gas: int) -> None:
         """Set the gas limit of all later blocks."""
         self.gas_limit = gas
-        for client in self._clients:
+        for client in self.clients:
             client.call("dev_setBlockGasLimit", hex(gas))
 
     def step(self, signed: Signed) -> list[Block]:
         self._round += 1
-        for shard, client in enumerate(self._clients):
+        for shard, client in enumerate(self.clients):
             random = "0x" + keccak256(f"shard {shard}, round {self._round}".encode()).hex()
             client.batch([("dev_setNextBlockBaseFeePerGas", (hex(BASE_FEE_WEI),)), ("dev_setPrevRandao", (random,))])
-        submit(self._clients, signed)
-        heights = self._clients[0].call("dev_mineRound")
-        return [Block(shard, self.now, self._clients[shard].call("eth_getBlockReceipts", height)) for shard, height in enumerate(heights)]
+        submit(self.clients, signed)
+        heights = self.clients[0].call("dev_mineRound")
+        return [Block(shard, self.now, self.clients[shard].call("eth_getBlockReceipts", height)) for shard, height in enumerate(heights)]
 
 
 class Running(Engine):
@@ -134,13 +134,13 @@ class Running(Engine):
 
     def step(self, signed: Signed) -> list[Block]:
         start = self.now
-        submit(self._clients, signed)
+        submit(self.clients, signed)
         time.sleep(max(0, self._polled + self.block_seconds / POLLS_PER_BLOCK - self.now))
         self._polled = self.now
         blocks = []
         for shard, head in enumerate(self._read_heads()):
             for number in range(self._heights[shard] + 1, head + 1):
-                receipts = self._clients[shard].call("eth_getBlockReceipts", hex(number))
+                receipts = self.clients[shard].call("eth_getBlockReceipts", hex(number))
                 if receipts is None:  # A node without the shard has asked a peer that is behind.
                     break
                 blocks.append(Block(shard, self._polled, receipts))
@@ -149,7 +149,7 @@ class Running(Engine):
         return blocks
 
     def _read_heads(self) -> list[int]:
-        headers = [client.call("eth_getBlockByNumber", "latest", False) for client in self._clients]
+        headers = [client.call("eth_getBlockByNumber", "latest", False) for client in self.clients]
         self.base_fee_wei = max(int(header["baseFeePerGas"], 16) for header in headers)
         self.highest_base_fee_wei = max(self.highest_base_fee_wei, self.base_fee_wei)
         return [int(header["number"], 16) for header in headers]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from statistics import mean
 
-from shardnet.testing.shards import client_of
 from shardnet.workload.actions import Action
 from shardnet.workload.driver import Driver
 
@@ -68,6 +67,10 @@ def _try_all(driver: Driver, turn: int) -> dict[tuple[str, bool], list[Action]]:
 
 
 def _largest_gas_limit(driver: Driver, actions: list[Action]) -> int:
-    samples = {(part.shard, part.cause.kind, part.cause.data[:4]): part for action in actions for part in action.parts}
-    transactions = [client_of(driver.shards[part.shard]).call("eth_getTransactionByHash", part.hash) for part in samples.values()]
-    return max(int(each["gas"], 16) for each in transactions)
+    """Return the largest gas limit among all parts. Calls of one function can differ widely, so no part can stand for another."""
+    parts = [part for action in actions for part in action.parts]
+    limits = []
+    for shard in driver.shards:
+        requests = [("eth_getTransactionByHash", (part.hash,)) for part in parts if part.shard == shard.number]
+        limits += [int(each["gas"], 16) for each in driver.engine.clients[shard.number].batch(requests)]
+    return max(limits)

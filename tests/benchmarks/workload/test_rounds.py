@@ -159,3 +159,15 @@ def action_grind(mill, user, shard, random):
     study = measure(source, [1, 2], users=1, blocks=4, gas_limit=2_000_000)
     assert (study.break_even, study.rows[-1].bottleneck.limit) == ([], Limit.FAILURES)
     assert describe(study).endswith("2 shards cannot be compared with one, because a row has no successful action.")
+
+
+@pytest.mark.release
+def test_blocks_have_room_for_the_dearest_call_of_a_function():
+    source = f"""{SETUP}
+def action_big(mill, user, shard, random):
+    mill.on[shard].write.grind(1, gas=4_000_000)
+def action_small(mill, user, shard, random):
+    mill.on[shard].write.grind(1, gas=50_000)
+"""
+    with pytest.raises(UserError, match="has a gas limit of 4,000,000"):
+        measure(source, [1], gas_limit=3_000_000)
