@@ -83,6 +83,8 @@ class Session:
 
     def signer(self, sender: str | None) -> str:
         """Return the secret key of `sender` (default: the first account) if known. Otherwise return its address or key as given."""
+        if self.queue is not None:  # Whoever asks would send at once, and then wait for a block that never comes.
+            raise UserError("an action cannot deploy contracts or run scripts: do that in setup, or call a factory contract")
         chosen = self.accounts[0] if sender is None else check_account("sender", sender)
         return self._keys.get(chosen.lower(), chosen)
 

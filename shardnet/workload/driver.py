@@ -93,12 +93,14 @@ class Driver:
 
     def step(self) -> list[Progress]:
         """Send the signed transactions, and return what the next blocks do. Raise UserError if the load cannot go on."""
+        signed = self._wallets.take_signed()
         try:
-            blocks = self.engine.step(self._wallets.take_signed())
+            blocks = self.engine.step(signed)
         except CallRefused as error:
-            if NO_COINS not in error.message:
+            hash = self.engine.find_missing(signed) if error.method == "eth_sendRawTransaction" else None
+            if hash is None:
                 raise
-            raise UserError(f"a user of {self.workload.path} has run out of coins: raise --coins") from error
+            raise self.workload.mistake_at(self._joiner.action_of(hash).step, self._explain_refusal(error)) from error
         progress = [self._read(block) for block in blocks]
         if self.in_flight and self.engine.now - self._progress_time > IDLE_BLOCKS_MAX * self.engine.block_seconds:
             raise self._stalled()
@@ -156,6 +158,14 @@ class Driver:
             limit = int(estimate * GAS_MARGIN) + (NEW_SLOT_GAS if call.data else 0)
             self._gas_limits[kind] = max(limit, self._gas_limits.get(kind, 0))
         return self._gas_limits[kind]
+
+    def _explain_refusal(self, error: CallRefused) -> str:
+        if NO_COINS in error.message:
+            return "the sender has too few coins left for this transaction's value and gas limit: lower them, or raise --coins"
+        if "exceeds block gas limit" in error.message:
+            remedy = "lower its gas" if self.engine.is_real else "lower its gas, or raise --gas-limit"
+            return f"this transaction does not fit in a block of {self.engine.gas_limit:,} gas: {remedy}"
+        return f"the node has rejected this transaction: {error.advised_message}"
 
     def _stalled(self) -> UserError:
         action, cause = self._joiner.oldest()

@@ -80,6 +80,15 @@ class Engine:
         """Send transactions, let some time pass, and return the new blocks."""
         raise NotImplementedError
 
+    def find_missing(self, signed: Signed) -> str | None:
+        """Return the hash of the first transaction that the node does not know. After a failed step, it is the rejected one."""
+        for shard, transactions in signed.items():
+            hashes = ["0x" + keccak256(each).hex() for each in transactions]
+            found = self.clients[shard].batch([("eth_getTransactionByHash", (each,)) for each in hashes])
+            if None in found:
+                return hashes[found.index(None)]
+        return None
+
 
 class Rounds(Engine):
     """Each step takes one second of simulated time, and mines one block on each shard of `shardnet dev`."""

@@ -43,6 +43,10 @@ class Joiner:
         if key in self._early:
             self._join(key, *self._early.pop(key))
 
+    def action_of(self, hash: str) -> Action:
+        """Return the action that expects a transaction."""
+        return self._expected[hash][0]
+
     def oldest(self) -> tuple[Action, Cause]:
         """Return the receipt that has been expected for the longest time."""
         return next(iter(self._expected.values()))

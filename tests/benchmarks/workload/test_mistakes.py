@@ -1,5 +1,6 @@
 """A mistake in a workload or in the command gets one sentence."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -67,6 +68,9 @@ def test_options_that_cannot_work_are_rejected(options, message, capsys, tmp_pat
         ("mill.on[shard].write.grind(1)", "line 5: the sender has too few coins on shard 1: send on `user.shard`"),
         ("mill.on[shard].write.grind(1, gas=50_000)", "line 5: the sender has too few coins on shard 1: send on `user.shard`"),
         ("mill.on[user.shard].write.grind(1, sender='0x' + 20 * '12')", "line 5: the key of 0x1212"),
+        ("mill.on[user.shard].write.grind(1, gas=1000)", "line 5: the node has rejected this transaction: intrinsic gas too low"),
+        ("mill.on[user.shard].write.grind(1, gas=10**9)", "line 5: this transaction does not fit in a block of 150,000,000 gas"),
+        ("mill.on[user.shard].write.jamOn(1 - user.shard, 0, value=10**21, gas=10**6)", "line 5: the sender has too few coins left"),
         ("while True: mill.on[shard].write.grind(1)", "line 5: an action may send at most 100 transactions"),
     ],
 )
@@ -80,3 +84,12 @@ def test_a_call_to_a_shard_without_the_contract_is_a_mistake_even_with_a_gas_lim
     source = ACTION.replace('deploy_everywhere("Mill")', 'contract_at("Mill", net.deploy("Mill", shard=0).address)')
     error = error_of(capsys, source + "mill.on[user.shard].write.grind(1, gas=50_000)", "--shards", "2")
     assert error.startswith("workload.py, line 5: shard 1 has no contract at 0x")
+
+
+@pytest.mark.release
+@pytest.mark.usefixtures("project")
+def test_a_deployment_in_an_action_is_a_mistake_and_prints_stay_out_of_the_json(capsys):
+    source = 'def setup(net, users): print("ready"); return net\ndef action_go(net, user, shard, random): net.deploy("Mill", shard=shard)'
+    Path("workload.py").write_text(source)
+    _, output, _ = bench(capsys, "workload.py", "--shards", "1", "--users", "1", "--json")
+    assert json.loads(output)["error"].startswith("workload.py, line 2: an action cannot deploy contracts")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, redirect_stdout
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -76,7 +77,8 @@ def workload(context: click.Context, /, out: Path | None, as_json: bool, **value
         path=path, cross_percents=values["cross"], users_per_shard=values["users"], user_wei=values["coins"], blocks=values["blocks"]
     )
     with sigterm_as_interrupt(), nullcontext() if out is None else claim_folder(out):
-        with _Display.showing() as display:
+        # A `print` in the workload must not end up in the JSON.
+        with redirect_stdout(sys.stderr) if as_json else nullcontext(), _Display.showing() as display:
             study = _run(request, values, display)
         if as_json:
             print_json(asdict(study))
