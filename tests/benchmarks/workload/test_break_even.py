@@ -9,7 +9,7 @@ from shardnet.workload.results import Bottleneck, Figures, Limit, Row, Study
 
 def row(rate, is_steady=True, *, shards=2, failed=0, limit=Limit.GAS):
     unknown = dict.fromkeys(("failure", "crossed_share", "gas", "fee_wei", "local_wait_seconds", "crossing_wait_seconds"))
-    total = Figures(actions_per_second=rate, succeeded=rate, failed=failed, **unknown)
+    total = Figures(actions_per_second=rate, succeeded=rate if failed else 1, failed=failed, **unknown)
     bottleneck = Bottleneck(limit=limit, shard=0, block_share=1, delivery_share=0, function=None, function_share=0)
     others = {"cross_percent": 0, "actions": {}, "actions_per_block": rate, "blocks": 1, "halves": (rate, rate)}
     return Row(shards=shards, total=total, is_steady=is_steady, bottleneck=bottleneck, **others)
