@@ -12,6 +12,7 @@ from functools import partial
 from shardnet.client.adapters.directory import adapter_interface
 from shardnet.client.adapters.jobs import failure_in
 from shardnet.client.adapters.pending import NO_REASON
+from shardnet.client.rpc import CallRefused
 from shardnet.testing.messages import delivered_message, sent_in
 from shardnet.testing.shards import Shard
 from shardnet.workload.actions import JOB, Action, Cause, Part
@@ -92,10 +93,13 @@ class Joiner:
 
     def _explain(self, part: Part) -> str:
         shard = self._shards[part.shard]
-        if part.cause.is_delivery:
+        try:
+            if not part.cause.is_delivery:
+                return str(shard.failure(part.hash))
             reason = delivered_message(shard, part.hash).reason
-            return f"its {'callback' if part.cause.kind == 'result' else part.cause.kind} failed on shard {part.shard}: {reason}"
-        return str(shard.failure(part.hash))
+        except CallRefused as error:  # A node that does not trace must not cost the user the measurements.
+            return f"{part.hash} failed on shard {part.shard}, and the node does not say why ({error.message})"
+        return f"its {'callback' if part.cause.kind == 'result' else part.cause.kind} failed on shard {part.shard}: {reason}"
 
     def _explain_job(self, shard: int, output: bytes) -> str:
         return f"its job failed on shard {shard}: {self._shards[shard].reverted(output, NO_REASON).reason}"

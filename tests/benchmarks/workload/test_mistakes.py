@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from shardnet.testing.shards import Shard
 from tests.benchmarks.workload.support import SETUP, bench
 
 ACTION = SETUP + "def action_go(mill, user, shard, random):\n    "
@@ -93,3 +94,13 @@ def test_a_deployment_in_an_action_is_a_mistake_and_prints_stay_out_of_the_json(
     Path("workload.py").write_text(source)
     _, output, _ = bench(capsys, "workload.py", "--shards", "1", "--users", "1", "--json")
     assert json.loads(output)["error"].startswith("workload.py, line 2: an action cannot deploy contracts")
+
+
+@pytest.mark.release
+@pytest.mark.usefixtures("project")
+def test_a_failure_is_reported_even_if_the_node_does_not_trace_it(capsys, monkeypatch):
+    rpc = Shard.rpc
+    monkeypatch.setattr(Shard, "rpc", lambda shard, method, *others: rpc(shard, method.replace("debug_", "unknown_"), *others))
+    error = error_of(capsys, ACTION + "mill.on[shard].write.jam(3, gas=50_000)", "--shards", "1")
+    assert error.startswith("workload.py, line 5: action_go always fails: 0x")
+    assert "failed on shard 0, and the node does not say why" in error
