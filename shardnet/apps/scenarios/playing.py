@@ -101,13 +101,15 @@ class Outcome:
         return [f"The report above describes one copy of the scenario. The amounts below are the sums of all {self.plays} copies.", ""]
 
     def mismatches(self) -> list[str]:
-        """Return a sentence for each balance that differs from the recorded payments."""
-        return [
+        """Return a sentence for each balance that differs from the recorded payments, and for income that has no counterpart."""
+        balances = [
             _describe_mismatch(name, account.error, money)
             for money, accounts in self.accounts.items()
             for name, account in accounts.items()
             if account.error
         ]
+        wholes = {money: sum(accounts.values(), Account()) for money, accounts in self.accounts.items()}
+        return balances + [_describe_outsider(whole, money) for money, whole in wholes.items() if whole.earned != whole.spent]
 
     def as_json(self) -> dict[str, object]:
         return {
@@ -216,6 +218,11 @@ def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], stag
 
 def _describe_mismatch(name: str, error: int, money: str) -> str:
     return f"{name} has {abs(error):,} wei {'more' if error > 0 else 'less'} of {money} than the payments say"
+
+
+def _describe_outsider(whole: Account, money: str) -> str:
+    paid = f"{abs(whole.spent - whole.earned):,} wei of {money} were paid {'to' if whole.spent > whole.earned else 'by'}"
+    return f"{paid} an address that is neither an actor nor a contract of the scenario"
 
 
 def pay_out(stage: Stage, hand: Actor) -> None:

@@ -42,11 +42,7 @@ class Project:
         deployment = self._deployments[name]
         contract = deployment.contract
         types = [abi_type(each) for each in constructor_inputs(contract, len(arguments), 0)]
-        try:
-            return replace(deployment, arguments=encode(types, arguments))
-        except EncodingError as error:
-            given = ", ".join(map(repr, arguments))
-            raise NotDeployable(f"the constructor of {contract.name} cannot take ({given}): give it ({', '.join(types)})") from error
+        return replace(deployment, arguments=encode_constructor(contract.name, types, arguments))
 
     def _read(self, name: str) -> Deployment:
         compiled = read_artifact(name, self._folder)
@@ -72,6 +68,15 @@ class Project:
             for library in deployment.libraries:
                 found += hashes(replace(library, shard=deployment.shard))
         return [*found, *hashes(replace(deployment, libraries=()))]
+
+
+def encode_constructor(name: str, types: Sequence[str], arguments: Sequence[object]) -> bytes:
+    """Return the encoded arguments of a contract's constructor. Raise NotDeployable if they do not fit its `types`."""
+    try:
+        return encode(types, arguments)
+    except EncodingError as error:
+        given = ", ".join(map(repr, arguments))
+        raise NotDeployable(f"the constructor of {name} cannot take ({given}): give it ({', '.join(types)})") from error
 
 
 def is_token(contract: abis.Contract) -> bool:

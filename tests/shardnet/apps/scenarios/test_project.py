@@ -153,6 +153,13 @@ def test_mistake_with_a_contract_gets_one_sentence_with_its_line(url, capsys, li
     assert [part for part in parts if part not in error] == [], error
 
 
+def test_payment_to_an_unknown_address_says_why_it_does_not_add_up(url, capsys):
+    Path("tips.py").write_text(BLOCKS["python"].replace('"Tips", cast["platform"]', '"Tips", "0x" + 20 * "11"'))
+    assert run("scenario", "run", "tips.py", "--rpc", url) == 1
+    *_, reason, _ = capsys.readouterr().out.splitlines()
+    assert reason.startswith("200,000,000,000,000,000 wei of coins were paid to an address that is neither")
+
+
 def test_hardhat_build_goes_before_the_library_contract_of_its_name(url, capsys):
     write_artifact(Path(), "meter", ECHO, tool="hardhat")
     assert play(url, 'stage.deploy(ida, "meter")', 'stage.deploy(ida, "kit/meter_v2", 60)') == 0
