@@ -23,7 +23,7 @@ class _Totals:
 
 
 class Costs:
-    """What the actions on one network have cost so far."""
+    """The costs of the actions that have ended on one network."""
 
     def __init__(self, shares: Mapping[str, float], shard_count: int, engine: Engine) -> None:
         """`shares` has each action's share of the load."""

@@ -31,7 +31,7 @@ _GOLDEN_RATIO = (1 + math.sqrt(5)) / 2
 
 
 class Progress(NamedTuple):
-    """What one block has done for the workload."""
+    """A block, with the workload's part of it and the actions that it has ended."""
 
     block: Block
     parts: list[Part]

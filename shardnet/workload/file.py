@@ -38,7 +38,7 @@ class Step(NamedTuple):
 
 
 class _Unsent:
-    """What a write returns within an action."""
+    """The result of a write within an action."""
 
     def __getattr__(self, name: str) -> NoReturn:
         self.__bytes__()

@@ -47,7 +47,7 @@ class Tally:
 
 
 class Function(NamedTuple):
-    """What a transaction or delivery runs."""
+    """The function that a transaction or delivery calls."""
 
     kind: str
     to: str | None

@@ -16,7 +16,7 @@ CROSSING_EFFECT_MIN = 0.3
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """What the actions do on an idle network."""
+    """The behaviour of the actions on an idle network."""
 
     local_seconds: float
     crossing_seconds: float

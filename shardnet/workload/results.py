@@ -20,7 +20,7 @@ class Limit(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bottleneck:
-    """What limits the rate, and the use of the shard on which actions wait longest."""
+    """The limit of the rate, and the use of the shard on which actions wait longest."""
 
     limit: Limit
     shard: int

@@ -46,7 +46,7 @@ class Display(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """What to measure, on either kind of network."""
+    """The settings of a measurement, on either kind of network."""
 
     path: Path
     cross_percents: Sequence[int]
@@ -64,10 +64,10 @@ class _Subject:
         self.shards = len(network.shards)
         display.begin(f"{counted(self.shards, 'shards')}: setting up")
         workload = Workload(request.path)
-        wallets = Wallets(network, payer, request.users_per_shard)
-        wallets.fund(request.user_wei)
-        workload.set_up(network, wallets.users)
-        self.driver = Driver(workload, network, wallets, kind(network), display.advance)
+        self.wallets = Wallets(network, payer, request.users_per_shard)
+        self.wallets.fund(request.user_wei)
+        workload.set_up(network, self.wallets.users)
+        self.driver = Driver(workload, network, self.wallets, kind(network), display.advance)
         self.probe: Probe = probe(self.driver)
         self.rows: dict[int, Row] = {}
 
@@ -142,6 +142,8 @@ def study_running(request: Request, url: str, chain_id: int, payer: str, per_sec
             raise InvalidConfig("--rpc", "shardnet dev has no block time to measure against: leave out --rpc, or use shardnet start")
         subject = _Subject(request, network, payer, Running, display)
         subject.measure_requested(per_second)
+        display.begin("returning the users' coins")
+        subject.wallets.return_coins()
     return _study([subject], [], per_second)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
+from collections.abc import Mapping
 
 from coincurve import PrivateKey
 
@@ -26,13 +27,17 @@ BASE_FEE_MULTIPLE = 4
 """A transaction offers this multiple of the base fee, or `MAX_FEE_WEI_MIN` if that is more. It lasts through eleven full blocks."""
 
 
+def _max_fee(base_fee_wei: int) -> int:
+    return max(MAX_FEE_WEI_MIN, BASE_FEE_MULTIPLE * base_fee_wei)
+
+
 class Wallets:
     """The accounts that a workload sends from."""
 
     def __init__(self, network: Network, payer: str, users_per_shard: int) -> None:
         """Make the secret key `payer` the network's account 0, and derive the users' keys from it.
 
-        Only the payer can spend the users' coins, and the next run finds what is left of them.
+        Only the payer can spend the users' coins, and the next run finds those that an interrupted one has left.
         """
         self._network = network
         self._session = session_of(network.shards[0])
@@ -64,17 +69,31 @@ class Wallets:
             if needed and needed >= (balance := shard.balance(self._payer)):
                 problem = f"{self._payer} has {coins_text(balance)} on shard {shard.number}, but the users need {round_coins(needed)}"
                 raise UserError(f"{problem}: name another payer with --from, or lower --coins")
-        last_hashes = {each.shard: self._sign_transfer(each) for each in transfers}
-        submit(self._clients, self.take_signed())
-        late = UserError(f"the users' coins have not arrived after {TIMEOUT_SECONDS:g} s: check the network with shardnet status")
-        for number, hash in last_hashes.items():
-            TransactionSender(self._clients[number]).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
+        self._mine({each.shard: self.sign(each, *self._price(each)) for each in transfers})
         self._nonces.clear()  # The workload's setup sends on its own.
 
-    def _sign_transfer(self, call: Call) -> str:
-        client = self._clients[call.shard]
-        gas, price = client.batch([("eth_estimateGas", (self.call_object(call),)), ("eth_gasPrice", ())])
-        return self.sign(call, int(gas, 16), int(price, 16))
+    def return_coins(self) -> None:
+        """Send the users' coins back to the payer, and wait until that is mined. The unused part of the last fee stays with each user."""
+        last_hashes = {}
+        for user in self.users:
+            transfer = Call(user.shard, self._payer, b"", 1, user.address, None)
+            balance = self._network.shards[user.shard].balance(user.address)
+            gas, price = self._price(transfer) if balance else (0, 0)
+            if (wei := balance - gas * _max_fee(price)) > 0:
+                last_hashes[user.shard] = self.sign(transfer._replace(value=wei), gas, price)
+        self._mine(last_hashes)
+
+    def _price(self, call: Call) -> tuple[int, int]:
+        """Return the gas of a transaction, and its shard's gas price."""
+        gas, price = self._clients[call.shard].batch([("eth_estimateGas", (self.call_object(call),)), ("eth_gasPrice", ())])
+        return int(gas, 16), int(price, 16)
+
+    def _mine(self, last_hashes: Mapping[int, str]) -> None:
+        """Send the signed transfers, and wait for the last one of each shard."""
+        submit(self._clients, self.take_signed())
+        late = UserError(f"the users' coins have not moved after {TIMEOUT_SECONDS:g} s: check the network with shardnet status")
+        for number, hash in last_hashes.items():
+            TransactionSender(self._clients[number]).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
 
     def call_object(self, call: Call) -> dict[str, str]:
         """Return a transaction in the form that `eth_estimateGas` takes."""
@@ -93,7 +112,7 @@ class Wallets:
             key,
             chain_id=self._chain_ids[call.shard],
             nonce=nonce,
-            fee=max(MAX_FEE_WEI_MIN, BASE_FEE_MULTIPLE * base_fee_wei),
+            fee=_max_fee(base_fee_wei),
             tip=TIP_WEI,
             gas=gas,
             to=None if call.to is None else bytes.fromhex(call.to[2:]),

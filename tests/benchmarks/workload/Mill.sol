@@ -27,6 +27,10 @@ contract Mill {
         if (success) grind(abi.decode(data, (uint256)));
     }
 
+    function handle(uint32, bytes32, bytes calldata message) external payable {
+        grind(abi.decode(message, (uint256)));
+    }
+
     function prepare() external {
         isReady[msg.sender] = true;
     }

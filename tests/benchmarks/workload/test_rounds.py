@@ -131,20 +131,31 @@ def action_grow(mill, user, shard, random):
     assert "(not steady)" in describe(study)
 
 
-@pytest.mark.release
-def test_an_action_includes_the_jobs_of_an_adapter():
-    source = """
+def through_hyperlane(job_gas, burned_gas):
+    return f"""
+from eth_abi import encode
 def setup(net, users):
-    mill = net.deploy_everywhere("Mill")
-    mailbox = net.adapter("hyperlane", strict=False)
-    return mill, mailbox
+    return net.deploy_everywhere("Mill"), net.adapter("hyperlane", strict=False)
 def action_send(app, user, shard, random):
     mill, mailbox = app
-    recipient = bytes(12) + bytes.fromhex(mill.address[2:])
-    mailbox.on[user.shard].write["dispatch(uint32,bytes32,bytes)"](mailbox.ids[1 - user.shard], recipient, b"")
+    metadata = b"\\0\\1" + encode(["uint256", "uint256"], [0, {job_gas}]) + bytes.fromhex(user.address[2:])
+    message = mailbox.ids[1 - user.shard], encode(["address"], [mill.address]), encode(["uint256"], [{burned_gas}]), metadata
+    mailbox.on[user.shard].write["dispatch(uint32,bytes32,bytes,bytes)"](*message)
 """
+
+
+@pytest.mark.release
+def test_an_action_waits_for_a_job_that_runs_in_its_own_transaction():
+    (row,) = measure(through_hyperlane(2_000_000, 1_500_000), [2]).rows
+    assert (row.total.failed, row.bottleneck.function) == (0, "an adapter's jobs")
+    assert row.total.gas > 1_500_000
+    assert row.total.crossing_wait_seconds >= 2
+
+
+@pytest.mark.release
+def test_a_failed_job_fails_its_action():
     with pytest.raises(UserError, match="action_send always fails: its job failed on shard 1"):
-        measure(source, [2])
+        measure(through_hyperlane(100_000, 200_000), [2])
 
 
 @pytest.mark.release

@@ -11,7 +11,7 @@ from tests.e2e.harness import make_options, running
 
 @pytest.mark.e2e
 @pytest.mark.release
-def test_real_nodes_charge_the_same_gas_and_a_second_run_reuses_the_users_coins(project, capsys):
+def test_real_nodes_charge_the_same_gas_and_the_payer_gets_the_unused_coins_back(project, capsys):
     (expected,) = measure(grinding(10_000, 10_000), [2], cross=[50], gas_limit=2_000_000).rows
     with running(project / "network", make_options(nodes=1, shards=2)) as cluster:
 
@@ -29,7 +29,7 @@ def test_real_nodes_charge_the_same_gas_and_a_second_run_reuses_the_users_coins(
             code, output, errors = run("--rate", "40")
             assert code == 0, errors
             (row,) = json.loads(output)["rows"]
-            assert (row["total"]["failed"], spent()) == (0, pytest.approx(200, abs=1))
+            assert (row["total"]["failed"], spent()) == (0, pytest.approx(0.1, abs=0.1))
             assert row["total"]["succeeded"] > 0
         share = row["total"]["crossed_share"]
         local_gas = 31_500
