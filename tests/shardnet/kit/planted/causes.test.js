@@ -56,11 +56,19 @@ test("does not caution against moving the clock", async () => {
 
 test("names a step that does not await its transaction, although that arrives during later steps", async () => {
   const sends = [];
-  // The kit does not see the requests of this client.
-  const own = createWalletClient({ chain: network.shards[0].chain, account: network.accounts[0], transport: http() });
+  // The kit does not see this client's requests. They wait for the end of the step's first run, because a transaction that is mined
+  // before then looks like one of a blocking call, such as execSync.
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  const transport = http(undefined, { onFetchRequest: () => released });
+  const own = createWalletClient({ chain: network.shards[0].chain, account: network.accounts[0], transport });
   const run = async () => void sends.push(own.sendTransaction({ to: network.accounts[1].address }).catch(() => {}));
-  const reads = Array(12).fill({ name: "reads", run: () => network.shards[0].getChainId(), shard: 0 });
-  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }], bob: reads }, () => true, { search: "random" });
+  function read() {
+    if (sends.length) release();
+    return network.shards[0].getChainId();
+  }
+  const reads = Array(12).fill({ name: "reads", run: read, shard: 0 });
+  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }], bob: reads }, read, { search: "random" });
   await Promise.all(sends);
   assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
 });
