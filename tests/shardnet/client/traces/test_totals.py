@@ -111,6 +111,8 @@ def test_rejection_by_the_beacon_chain_is_a_failure(network: Network) -> None:
     hash = network.send(call("0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("topUp", 0), 10 * COIN))
     outcome = network.client.call("shard_getOutcome", hash)
     assert (outcome["status"], outcome["messages"][0]["beacon"]) == ("failed", {"result": "not_the_owner"})
+    # The refund is a message of the beacon chain, which the outcome does not follow.
+    assert (len(outcome["messages"]), outcome["payers"][0]["refunded"]) == (1, "0x0")
 
 
 def test_trace_and_send_end_with_the_totals(network: Network, capsys: Captured) -> None:
