@@ -17,6 +17,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.api.messages import get_messages, simulate_transaction
+from shardnet.client.api.outcomes import OutdatedNode, get_caused
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -45,10 +46,10 @@ from shardnet.client.sender import (
     request_grant,
     wait_for_grant,
 )
-from shardnet.client.sent.guard import waiting_until
+from shardnet.client.sent.guard import handling, waiting_until
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.tree import OUTBOX, held_advice
-from shardnet.client.traces.waiting import job_problems, mentions_jobs, messages_so_far, sent_ids
+from shardnet.client.traces.waiting import job_problems, mentions_jobs, sent_ids, unchecked_warning
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
@@ -204,7 +205,7 @@ class TransactionTracker:
         aftermath = Aftermath(self._client, self._abis(), self._request.shard, receipt, needs_finality=True)
         aftermath.messages.wait(self._deadline)
         if self._request.shard == self._request.to_shard:  # Otherwise the steps have described the message.
-            yield from self._report_problems(messages_so_far(self._client, receipt["transactionHash"]))
+            yield from self._report_problems(receipt["transactionHash"])
         notices = [*(f"warning: {problem}" for problem in aftermath.jobs.problems()), *aftermath.held_notices()]
         yield from (Step(ADVICE, notice) for notice in notices)
         aftermath.require_finished(self._timeout)
@@ -237,30 +238,41 @@ class TransactionTracker:
         if not is_direct and (request.through is not None or not sent_ids(receipt)):
             yield from self._report_jobs(request.shard, receipt)
             return
-        messages = messages_so_far(self._client, transaction_hash)
-        yield from self._report_problems(messages)
+        messages = yield from self._report_problems(transaction_hash)
+        if messages is None:
+            return
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
         if held is not None:
             yield Step(ADVICE, held)
         if not is_direct:
             yield Step(ADVICE, self._trace_hint(transaction_hash))
-        elif messages and messages[0].delivery is not None:
+        elif messages and messages[0].state == "delivered":
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
-        elif held is None:
+        elif not messages or messages[0].status == "pending":
             yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
 
     def _trace_hint(self, transaction_hash: str) -> str:
         return f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them"
 
-    def _report_problems(self, messages: Sequence[CausedMessage]) -> Iterator[Step]:
-        """Yield a warning for each of these messages that has failed or has run nothing, up to `WARNINGS_MAX`."""
+    def _report_problems(self, transaction_hash: str) -> Generator[Step, None, list[CausedMessage] | None]:
+        """Yield a warning for each message that has failed or has run nothing, up to `WARNINGS_MAX`.
+
+        Return all messages that the transaction has caused so far, or None if the node has refused to report them.
+        """
+        try:
+            with handling(CallRefused):
+                messages = get_caused(self._client, transaction_hash)
+        except (CallRefused, OutdatedNode) as error:
+            yield Step(ADVICE, f"warning: {unchecked_warning('messages', error)}")
+            return None
         problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
         yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
         if next(problems, None) is not None:
             yield Step(ADVICE, "warning: further messages also failed or ran nothing")
-        elif any(message.status == "unchecked" for message in messages):
+        elif any(message.status in ("unchecked", "unknown") for message in messages):
             yield Step(ADVICE, "warning: the node has not checked all messages, so more may have failed")
+        return messages
 
     def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[CausedMessage] = ()) -> Iterator[Step]:
         """Yield a warning for each failed job of a transaction, and of its `messages`."""

@@ -3,7 +3,15 @@
 from __future__ import annotations
 
 from primitives.api.outcomes import CausedMessage, Outcome
+from primitives.errors import UserError
 from shardnet.client.api.reading import Caller, read_optional
+from shardnet.client.rpc import CallRefused
+
+_METHOD_UNKNOWN = -32601
+
+
+class OutdatedNode(UserError):
+    """Raised when the node's release is older than shard_getOutcome."""
 
 
 def get_outcome(rpc: Caller, name: str, *, from_origin: bool = True) -> Outcome | None:
@@ -11,7 +19,12 @@ def get_outcome(rpc: Caller, name: str, *, from_origin: bool = True) -> Outcome 
 
     Without `from_origin`, the outcome of a message starts at that message.
     """
-    return read_optional(rpc, "shard_getOutcome", Outcome, name, from_origin)
+    try:
+        return read_optional(rpc, "shard_getOutcome", Outcome, name, from_origin)
+    except CallRefused as error:
+        if error.code == _METHOD_UNKNOWN:
+            raise OutdatedNode("the node lacks the method shard_getOutcome, so upgrade it to this client's release") from error
+        raise
 
 
 def get_caused(rpc: Caller, name: str) -> list[CausedMessage]:

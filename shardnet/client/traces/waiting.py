@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from primitives.api.outcomes import CausedMessage
+from primitives.errors import UserError
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
-from shardnet.client.api.outcomes import get_caused
+from shardnet.client.api.outcomes import OutdatedNode, get_caused
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.sent.guard import handling
+from shardnet.client.sent.notice import without_retry_advice
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json
 
@@ -143,11 +144,14 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
     from shardnet.client.traces.job_watch import JobWatch
 
     jobs = JobWatch(client, abis())
-    with suppress(CallRefused), handling(CallRefused):
-        jobs.note_receipt(shard, receipt)
-        waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
-        waiter.wait(0)
-        jobs.check()
+    try:
+        with handling(CallRefused):
+            jobs.note_receipt(shard, receipt)
+            waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
+            waiter.wait(0)
+            jobs.check()
+    except (CallRefused, OutdatedNode) as error:
+        return [*jobs.problems(), unchecked_warning("jobs", error)]
     return list(jobs.problems())
 
 
@@ -156,8 +160,6 @@ def sent_ids(receipt: Json) -> list[str]:
     return list(filter(None, map(sent_id, receipt.get("logs", ()))))
 
 
-def messages_so_far(client: Client, hash: str) -> list[CausedMessage]:
-    """Return the messages that a transaction has caused, as far as the node reports them."""
-    with suppress(CallRefused), handling(CallRefused):
-        return get_caused(client, hash)
-    return []
+def unchecked_warning(subject: str, error: UserError) -> str:
+    """Return the sentence for messages or jobs about which the node has refused to report."""
+    return f"the transaction's {subject} were not checked, and may have failed: {without_retry_advice(str(error))}"

@@ -1,8 +1,9 @@
 // Reads the messages that a transaction has caused from shard_getOutcome.
 import { getAddress, isAddressEqual } from "viem";
-import { rpc } from "./rpc.js";
+import { nodeError, rpc } from "./rpc.js";
 import { OUTBOX } from "./system.js";
 
+const METHOD_UNKNOWN = -32601;
 const KINDS = { 0: "transfer", 1: "call", 2: "call", 3: "call", 4: "result", 6: "move" };
 
 /** Return the name of a message's numeric kind. */
@@ -37,7 +38,10 @@ export class KnownMessages {
   }
 
   async #request(hash) {
-    const outcome = await rpc(this.client, "shard_getOutcome", hash, false);
+    const outcome = await rpc(this.client, "shard_getOutcome", hash, false).catch((cause) => {
+      if (nodeError(cause)?.code !== METHOD_UNKNOWN) throw cause;
+      throw new Error("The node lacks the method shard_getOutcome: upgrade it to this kit's release.", { cause });
+    });
     for (const message of outcome?.messages ?? []) {
       if (!hasRun(this.#messages.get(message.id))) this.#messages.set(message.id, message);
       // An outcome that starts at a message lacks that message's siblings.
