@@ -137,6 +137,15 @@ async def has_left(context: Context, move: Move) -> bool:
     return False
 
 
+async def has_copies(context: Context, move: Move) -> bool:
+    """Return whether every contract in `move` has been deployed again on the target shard, at its address and with its code."""
+    for name in move.contracts:
+        there = await read_code(context, move.target, address_of(name))
+        if not there or there != await read_code(context, shard_of(name), address_of(name)):
+            return False
+    return True
+
+
 async def warnings_for(
     context: Context, move: Move, loads: Mapping[int, ShardLoad], followed: Sequence[FollowedCalls]
 ) -> list[MoveWarning]:

@@ -49,6 +49,9 @@ def test_contract_that_cannot_move_is_to_be_deployed_again(world, shardnet):
     assert f"#1 Deploy {shop} on shard 0 instead of shard 1." in advice
     assert "cannot move. The deterministic deployer created it" in advice
     assert "deploy it again on shard 0" in shardnet("placement apply 1 --from 0", code=1)
+    here, there = world.network.shards[:2]
+    here.rpc("dev_setCode", shop, there.rpc("eth_getCode", shop, "latest"))
+    assert shop not in shardnet("placement advise")
 
 
 def test_paying_contract_is_paired_with_the_receiver_and_its_notices_are_no_calls(world):

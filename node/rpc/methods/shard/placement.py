@@ -14,7 +14,7 @@ from node.rpc.declarations import network_method, shard_method
 from node.rpc.errors import RpcError, invalid_params
 from node.rpc.moving import find_obstacle
 from node.rpc.params.forms import data, parse_address, parse_quantity
-from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
+from node.rpc.placement import has_copies, has_left, read_loads, shared_contracts, warnings_for
 from node.rpc.shard_reads import on_each_shard
 from primitives.api.forms import Quantity, optional_quantity
 from primitives.api.load import EpochLoad, FullestLimit, NetworkLoad, RecordedBlock, RecordedLoadPage, ShardLoadEntry
@@ -161,8 +161,9 @@ async def advise_placement(context: Context, arguments: list[object]) -> Placeme
     shared = await shared_contracts(context, loads)
     limits = _limits(context)
     graph = await trio.to_thread.run_sync(graph_of, loads, parameters.shard_count, limits, shared)
-    # A contract's counts remain for some epochs after it has left.
-    moves = [move for move in await trio.to_thread.run_sync(advise, graph) if not await has_left(context, move)]
+    advised = await trio.to_thread.run_sync(advise, graph)
+    # A contract's counts remain for some epochs after its owner has followed the advice.
+    moves = [move for move in advised if not await has_left(context, move) and not await has_copies(context, move)]
     return PlacementAdvice(
         unknown=[Quantity(number) for number, _ in context.hosted() if number not in loads],
         moves=[await _suggestion(context, move, await warnings_for(context, move, loads, graph.followed)) for move in moves],

@@ -121,7 +121,7 @@ async def test_placement_advice_moves_a_called_contract_to_its_callers_shard(cli
 @pytest.mark.parametrize(
     ("there", "code", "creators", "owner", "obstacle"),
     [
-        (b"\0", b"\0", {}, ROUTER, "Another contract has its address on shard 0."),
+        (b"\0\0", b"\0", {}, ROUTER, "Another contract has its address on shard 0."),
         (encode_stub(MOVED, 1), b"\0", {}, ROUTER, None),
         (b"", b"\0", {CONTRACT: ROUTER, ROUTER: DEPLOYER_ADDRESS}, ROUTER, "The deterministic deployer created it"),
         (b"", b"\0", {}, None, "neither an owner nor a mayMove()"),
@@ -139,6 +139,12 @@ async def test_placement_advice_says_why_a_contract_cannot_move(client, there, c
     (move,) = (await client.result("shard_advisePlacement"))["moves"]
     (contract,) = move["contracts"]
     assert obstacle in contract["obstacle"] if obstacle else "obstacle" not in contract
+
+
+async def test_placement_advice_ends_once_the_target_shard_has_a_copy(client):
+    for shard in (0, 1):
+        client.node.shards[shard].answers[Code] = AsyncMock(return_value=b"\0")
+    assert (await client.result("shard_advisePlacement"))["moves"] == []
 
 
 @pytest.mark.parametrize(("there", "is_shared"), [("0x6002", True), ("0x600200", False), ("0x", False), ("0xzz", False)])
