@@ -136,6 +136,12 @@ def test_sender_must_attach_the_coins_and_the_fee(world):
             send(home, world.receiver, value=value)
 
 
+@pytest.mark.parametrize("coins", [0, COINS])
+def test_transfer_within_a_shard_is_rejected(world, coins):
+    with pytest.raises(Reverted, match="UnknownShard"):
+        world.token.on[0].write.sendAndCallWithCoins(0, world.payer, 5, coins, b"accept", 100_000, 0, REFUND_TO, value=coins + FEE)
+
+
 def test_only_a_trusted_token_can_call_the_hook(world):
     with pytest.raises(Reverted, match="UntrustedToken"):
         world.receiver.write.onTokensAndCoinsReceived(0, REFUND_TO, 5, b"", value=1)
