@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import islice
 from typing import Any, TypeVar
 
 from primitives.api.message_simulation import Simulation
@@ -17,7 +16,6 @@ from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.api.messages import get_messages, simulate_transaction
-from shardnet.client.api.outcomes import OutdatedNode, get_caused
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import (
     CREDIT,
@@ -27,7 +25,6 @@ from shardnet.client.deliveries import (
     as_delivered,
     failure_of,
     noun_of,
-    problems_of,
     ran_nothing,
     reason_of,
     replies_to,
@@ -46,15 +43,13 @@ from shardnet.client.sender import (
     request_grant,
     wait_for_grant,
 )
-from shardnet.client.sent.guard import handling, waiting_until
+from shardnet.client.sent.guard import waiting_until
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.tree import OUTBOX, held_advice
-from shardnet.client.traces.waiting import job_problems, mentions_jobs, sent_ids, unchecked_warning
+from shardnet.client.traces.waiting import check_messages, job_problems, mentions_jobs, sent_ids
 
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
-WARNINGS_MAX = 64
-"""Maximum number of warnings about the messages of one transaction."""
 
 Value = TypeVar("Value")
 
@@ -256,22 +251,9 @@ class TransactionTracker:
         return f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them"
 
     def _report_problems(self, transaction_hash: str) -> Generator[Step, None, list[CausedMessage] | None]:
-        """Yield a warning for each message that has failed or has run nothing, up to `WARNINGS_MAX`.
-
-        Return all messages that the transaction has caused so far, or None if the node has refused to report them.
-        """
-        try:
-            with handling(CallRefused):
-                messages = get_caused(self._client, transaction_hash)
-        except (CallRefused, OutdatedNode) as error:
-            yield Step(ADVICE, f"warning: {unchecked_warning('messages', error)}")
-            return None
-        problems = (problem for message in messages for problem in problems_of(self._client, message, self._abis))
-        yield from (Step(ADVICE, f"warning: {problem}") for problem in islice(problems, WARNINGS_MAX))
-        if next(problems, None) is not None:
-            yield Step(ADVICE, "warning: further messages also failed or ran nothing")
-        elif any(message.status in ("unchecked", "unknown") for message in messages):
-            yield Step(ADVICE, "warning: the node has not checked all messages, so more may have failed")
+        """Yield the warnings of `check_messages`, and return its messages."""
+        messages, problems = check_messages(self._client, self._abis, transaction_hash)
+        yield from (Step(ADVICE, f"warning: {problem}") for problem in problems)
         return messages
 
     def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[CausedMessage] = ()) -> Iterator[Step]:

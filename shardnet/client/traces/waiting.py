@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from primitives.api.outcomes import CausedMessage
@@ -11,6 +12,7 @@ from primitives.errors import UserError
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
 from shardnet.client.api.outcomes import OutdatedNode, get_caused
+from shardnet.client.deliveries import problems_of
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.sent.guard import handling
@@ -22,6 +24,8 @@ if TYPE_CHECKING:
     from shardnet.client.traces.job_watch import JobWatch
 
 OUTCOMES_PER_POLL_MAX = 64
+WARNINGS_MAX = 64
+"""Maximum number of warnings about the messages of one transaction."""
 _ARRIVE = "0x6729264d"
 """The selector of the call that carries a part of a message between adapters."""
 
@@ -151,7 +155,7 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
             waiter.wait(0)
             jobs.check()
     except (CallRefused, OutdatedNode) as error:
-        return [*jobs.problems(), unchecked_warning("jobs", error)]
+        return [*jobs.problems(), _unchecked_warning("jobs", error)]
     return list(jobs.problems())
 
 
@@ -160,6 +164,25 @@ def sent_ids(receipt: Json) -> list[str]:
     return list(filter(None, map(sent_id, receipt.get("logs", ()))))
 
 
-def unchecked_warning(subject: str, error: UserError) -> str:
+def check_messages(client: Client, abis: Callable[[], Abis], hash: str) -> tuple[list[CausedMessage] | None, list[str]]:
+    """Return the messages that a transaction has caused so far, and sentences about those that have failed or have run nothing.
+
+    The messages are None if the node has refused to report them.
+    """
+    try:
+        with handling(CallRefused):
+            messages = get_caused(client, hash)
+    except (CallRefused, OutdatedNode) as error:
+        return None, [_unchecked_warning("messages", error)]
+    problems = (problem for message in messages for problem in problems_of(client, message, abis))
+    sentences = list(islice(problems, WARNINGS_MAX))
+    if next(problems, None) is not None:
+        sentences.append("further messages also failed or ran nothing")
+    elif any(message.status in ("unchecked", "unknown") for message in messages):
+        sentences.append("the node has not checked all messages, so more may have failed")
+    return messages, sentences
+
+
+def _unchecked_warning(subject: str, error: UserError) -> str:
     """Return the sentence for messages or jobs about which the node has refused to report."""
     return f"the transaction's {subject} were not checked, and may have failed: {without_retry_advice(str(error))}"

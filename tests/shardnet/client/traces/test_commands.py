@@ -13,7 +13,7 @@ from shardnet.client import tracker
 from shardnet.client.abis import Abis
 from shardnet.client.api.messages import simulate_transaction
 from shardnet.client.rpc import CallRefused, Client
-from shardnet.client.traces import mined
+from shardnet.client.traces import mined, waiting
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.traces.network import (
     COUNTER,
@@ -256,7 +256,7 @@ def test_dry_run_fails_if_the_66th_message_does(network: Network, command) -> No
 
 
 def test_warnings_about_messages_are_limited(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tracker, "WARNINGS_MAX", 1)
+    monkeypatch.setattr(waiting, "WARNINGS_MAX", 1)
     text = command(*flood(network, TWICE, 0))
     assert (text.count("the call failed"), "further messages also failed" in text) == (1, True)
 
