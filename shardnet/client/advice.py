@@ -19,7 +19,10 @@ WEI_LIKE_COINS_MIN = 10**9
 OWN_KEY_ADVICE = "use another account, because everybody knows this one's key: pass your own key with --from"
 
 _ADVICE = {
-    "FeeShort(uint256)": "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries",
+    "FeeShort(uint256)": (
+        "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries,"
+        " or pass that many on to the contract if the message is its reply"
+    ),
     "UnknownShard(uint32)": "a message must go to another shard that exists, and shard {0} is not one",
     "GasLimitOutOfRange(uint64)": "give the message at least 21,000 gas plus 40 per data byte, and by default at most 1,000,000",
     "CallbackGasOutOfRange(uint64)": "give the callback at least 21,000 gas, and by default at most 1,000,000",

@@ -83,6 +83,10 @@ class Workload:
         try:
             with blaming(self.path):
                 self._actions[name](self._app, user, shard, random)
+        except UserFileError as error:
+            if self._app is None and "NoneType" in str(error):
+                raise UserFileError(f"{error}: setup has returned nothing, so let it return what the actions need") from error
+            raise
         finally:
             session.queue = None
         if not steps:

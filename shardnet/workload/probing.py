@@ -39,7 +39,9 @@ def probe(driver: Driver) -> Probe:
         if all(action.failure for action in actions):
             assert actions[0].failure is not None
             when = " when `shard` is not the user's" if should_cross else ""
-            raise driver.workload.mistake_at(actions[0].step, f"action_{name} always fails{when}: {actions[0].failure()}")
+            reason = actions[0].failure()
+            advice = ": pay the message's fee, for example with `value=10**16`" if "FeeShort(" in reason else ""
+            raise driver.workload.mistake_at(actions[0].step, f"action_{name} always fails{when}: {reason}{advice}")
     driver.costs.clear()
     second = _try_all(driver, 1)
     groups = {key: first[key] + second[key] for key in first}

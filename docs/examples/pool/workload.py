@@ -24,7 +24,7 @@ def action_swap(app, user, shard, random):
     usd, pools = app
     amount = random.randint(1, 100) * TOKEN
     if shard == user.shard:
-        pools[shard].write.swap(usd, amount, 1, sender=user.address)
+        pools[shard].write.swap(usd, amount, 1)
     else:
-        call = (shard, pools[shard], amount, FEE, encode(["uint256", "address"], [1, user.address]), CALL_GAS, 0, user.address)
-        usd.on[user.shard].write.sendAndCallWithCoins(*call, value=2 * FEE, sender=user.address)
+        order = encode(["uint256", "address"], [1, user.address])  # The minimum, and who gets the change of the payout's fee.
+        usd.on[user.shard].write.sendAndCallWithCoins(shard, pools[shard], amount, FEE, order, CALL_GAS, 0, user.address, value=2 * FEE)

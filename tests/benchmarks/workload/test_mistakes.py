@@ -72,6 +72,7 @@ def test_options_that_cannot_work_are_rejected(options, message, capsys, tmp_pat
         ("mill.on[user.shard].write.grind(1, gas=1000)", "line 5: the node has rejected this transaction: intrinsic gas too low"),
         ("mill.on[user.shard].write.grind(1, gas=10**9)", "line 5: this transaction does not fit in a block of 150,000,000 gas"),
         ("mill.on[user.shard].write.jamOn(1 - user.shard, 0, value=10**21, gas=10**6)", "line 5: the sender has too few coins left"),
+        ("mill.on[user.shard].write.jamOn(1 - user.shard, 0)", "line 5: action_go always fails: reverted on shard 0: FeeShort("),
         ("while True: mill.on[shard].write.grind(1)", "line 5: an action may send at most 100 transactions"),
     ],
 )
@@ -104,3 +105,10 @@ def test_a_failure_is_reported_even_if_the_node_does_not_trace_it(capsys, monkey
     error = error_of(capsys, ACTION + "mill.on[shard].write.jam(3, gas=50_000)", "--shards", "1")
     assert error.startswith("workload.py, line 5: action_go always fails: 0x")
     assert "failed on shard 0, and the node does not say why" in error
+
+
+@pytest.mark.release
+@pytest.mark.usefixtures("project")
+def test_a_setup_that_returns_nothing_is_named_as_the_cause(capsys):
+    error = error_of(capsys, ACTION.replace("return ", "") + "mill.on[shard].write.grind(1)", "--shards", "1")
+    assert error.endswith("setup has returned nothing, so let it return what the actions need")

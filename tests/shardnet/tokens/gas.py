@@ -78,6 +78,7 @@ def actions_column(network: Network) -> list[int]:
 
     def swap(shard: int) -> str:
         first = int(home.rpc("eth_blockNumber"), 16) + 1
+        network.accounts[0] = trader.address  # The default sender of an action.
         workload["action_swap"](app, trader, shard, Random(0))
         return home.rpc("eth_getBlockByNumber", hex(first), False)["transactions"][0]
 

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+import subprocess
+import sys
 from random import Random
 from textwrap import indent
 
@@ -42,6 +44,7 @@ def test_workload_buys_the_token_of_every_shard(project, count):
         for shard, pool in enumerate(pools):
             token = network.contract_at("TestToken", pool.read.token())
             for user in users:
+                network.accounts[0] = user.address  # The default sender of an action.
                 workload["action_swap"](app, user, shard, Random(0))
                 assert token.on[user.shard].read.balanceOf(user.address) > 49 * 10**18
             assert pool.shard.balance(pool.address) == 0
@@ -62,3 +65,13 @@ def test_figures_are_current_and_a_cross_shard_swap_costs_almost_seven_local_one
     assert "\n".join(rows) in (ROOT / "docs/reference/performance.md").read_text()
     local, remote = (int(row.split("|")[3].replace(",", "")) for row in rows[-2:])
     assert 6.5 < remote / local < 7
+
+
+@pytest.mark.release
+@pytest.mark.e2e
+def test_page_shows_the_output_of_the_benchmark(tmp_path):
+    shutil.copytree(POOL, create_project(tmp_path), dirs_exist_ok=True)
+    run(tmp_path, "forge", "build")
+    (shown,) = blocks(PAGE, "text")
+    command = [sys.executable, "-P", "-m", "shardnet", "bench", "workload.py", "--shards", "1,2,4", "--cross", "10%"]
+    assert subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout == shown

@@ -21,7 +21,7 @@ from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange, Percents, ShardCounts
 from shardnet.cli.options import AMOUNT, as_json, key_option, messages_per_block, print_json
 from shardnet.cli.signals import sigterm_as_interrupt
-from shardnet.cli.verify.workload.files import claim_folder, write_files
+from shardnet.cli.verify.workload.files import claim_folder, result_paths, write_files
 from shardnet.cli.verify.workload.report import describe
 from shardnet.cluster.fork_options import FORK_NAMES, RULES_MIN
 from shardnet.workload.results import Study
@@ -34,10 +34,7 @@ _OF_ROUNDS = ("shards", "gas_limit", "rules", "hardfork", "messages_per_block")
 _OF_RPC = ("rate", "chain_id", "payer")
 
 
-@click.command(
-    epilog="Example: shardnet bench workload.py --shards 1,2,4 --cross 10%\nOr: shardnet bench workload.py --rpc http://127.0.0.1:8545",
-    context_settings=CONTEXT_SETTINGS,
-)
+@click.command(epilog="Example: shardnet bench workload.py --shards 1,2,4 --cross 10%", context_settings=CONTEXT_SETTINGS)
 @click.option("--shards", type=ShardCounts(SHARDS_MAX), default="1,2,4", show_default=True, help="Numbers of shards to compare.")
 @click.option("--cross", type=Percents(), default="10%", show_default=True, help="Shares of the actions that use another shard.")
 @click.option("--users", type=click.IntRange(1, USERS_MAX), default=8, show_default=True, help="Users on each shard.")
@@ -76,7 +73,7 @@ def workload(context: click.Context, /, out: Path | None, as_json: bool, **value
     request = Request(
         path=path, cross_percents=values["cross"], users_per_shard=values["users"], user_wei=values["coins"], blocks=values["blocks"]
     )
-    with sigterm_as_interrupt(), nullcontext() if out is None else claim_folder(out):
+    with sigterm_as_interrupt(), nullcontext() if out is None else claim_folder(out, path):
         # A `print` in the workload must not end up in the JSON.
         with redirect_stdout(sys.stderr) if as_json else nullcontext(), _Display.showing() as display:
             study = _run(request, values, display)
@@ -86,6 +83,7 @@ def workload(context: click.Context, /, out: Path | None, as_json: bool, **value
             click.echo(describe(study))
         if out is not None:
             write_files(out, path, study)
+            click.echo("wrote {} and {}".format(*result_paths(out, path)), err=True)
 
 
 def _check_combination(context: click.Context, has_rpc: bool) -> None:

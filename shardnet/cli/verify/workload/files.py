@@ -16,20 +16,24 @@ from shardnet.cli.verify.workload.report import draw_chart
 from shardnet.client.files import replace_file, sole_writer
 from shardnet.workload.results import Bottleneck, Figures, Study
 
-TABLE = "workload.csv"
-CHART = "workload.svg"
 _KEYS = ("shards", "cross_percent", "action")
 COLUMNS = (*_KEYS, *(each.name for each in fields(Figures)), "is_steady", *(each.name for each in fields(Bottleneck)), "gas_limit")
 
 
+def result_paths(folder: Path, workload: Path) -> tuple[Path, Path]:
+    """Return the paths of the table and the chart. They are named after the workload, so that several can share a folder."""
+    return folder / f"{workload.stem}.csv", folder / f"{workload.stem}.svg"
+
+
 @contextmanager
-def claim_folder(folder: Path) -> Iterator[None]:
+def claim_folder(folder: Path, workload: Path) -> Iterator[None]:
     """Create and lock the folder. Raise `InvalidConfig` if writing would fail, or would replace anything but earlier results."""
     with sole_writer(folder):
         if not os.access(folder, os.W_OK):
             raise InvalidConfig("--out", f"{folder} is not writable: name a folder of your own")
-        for path in (folder / TABLE, folder / CHART):
-            if path.exists() and not (path.is_file() and _is_result(folder / TABLE)):
+        table, chart = result_paths(folder, workload)
+        for path in (table, chart):
+            if path.exists() and not (path.is_file() and _is_result(table)):
                 raise InvalidConfig("--out", f"{path} is not an earlier result, and would be replaced: name another folder")
         yield
 
@@ -52,5 +56,6 @@ def write_files(folder: Path, workload: Path, study: Study) -> None:
             measured = [*asdict(figures).values(), str(row.is_steady).lower(), *asdict(row.bottleneck).values()]
             cells = [row.shards, row.cross_percent, name, *measured, study.gas_limit]
             writer.writerow([spreadsheet_text(cell) if isinstance(cell, str) else cell for cell in cells])
-    replace_file(folder / TABLE, text.getvalue())
-    replace_file(folder / CHART, draw_chart(workload, study))
+    table, chart = result_paths(folder, workload)
+    replace_file(table, text.getvalue())
+    replace_file(chart, draw_chart(workload, study))

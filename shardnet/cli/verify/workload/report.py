@@ -9,6 +9,7 @@ from pathlib import Path
 from primitives.support.texts import printable
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.client.format import counted, round_coins, show_gas_price
+from shardnet.client.sender import TIP_WEI
 from shardnet.workload.results import BreakEven, Figures, Limit, Row, Study
 from shardnet.workload.rows import LIGHT_SHARE
 
@@ -70,7 +71,7 @@ def _limit(row: Row) -> str:
         return found.limit
     if found.limit is Limit.OUTBOX:
         return f"Outbox on shard {found.shard}"
-    return f"{found.limit} (shard {found.shard} is {found.block_share:.0%} full{function})"
+    return f"{found.limit}; the blocks of shard {found.shard} are {found.block_share:.0%} full"
 
 
 def _conditions(study: Study) -> str:
@@ -90,11 +91,13 @@ def _failures(study: Study) -> Iterator[str]:
 
 
 def _caveats(study: Study) -> Iterator[str]:
-    load = f", at {LIGHT_SHARE:.0%} of the row's rate" if study.offered_rate is None else ", at the offered rate"
-    yield f"Gas and coins include an action's messages. Waits are medians of local / cross-shard actions{load}."
+    yield f"Gas and coins include an action's messages. Transactions pay a tip of {show_gas_price(TIP_WEI)}, and messages pay none."
+    load = f"under a load of {LIGHT_SHARE:.0%} of the row's rate" if study.offered_rate is None else "at the offered rate"
+    yield f"The two waits are the medians of local and of cross-shard actions, {load}."
     if study.is_real:
         per_block = ", ".join(f"{row.actions_per_block:,.1f}" for row in study.rows)
-        yield f"Actions per block: {per_block}. If this client shares a machine with the nodes, it takes processor time from them."
+        yield f"Actions per block: {per_block}. Busy nodes can make fewer blocks than they aim for, which lowers the rate per second."
+        yield "If this client shares a machine with the nodes, it takes processor time from them."
     else:
         yield "These rates show what blocks hold, not what processors manage: measure that with --rpc, on a running network."
         yield "Blocks that are more than half full raise a real base fee, so only half of each rate is sustainable."
@@ -155,9 +158,8 @@ def draw_chart(path: Path, study: Study) -> str:
     gas = [row.total.gas or 0 for row in study.rows]
     rate_texts = [f"{'' if row.is_steady else '~'}{rate:,.1f}" for row, rate in zip(study.rows, rates, strict=True)]
     panels = [Panel("Actions per second", rates, rate_texts), Panel("Gas per action", gas, [f"{each:,.0f}" for each in gas])]
-    labels = [f"{counted(row.shards, 'shards')}\n{row.cross_percent}% cross" for row in study.rows]
+    labels = [f"{counted(row.shards, 'shards')}\n{row.cross_percent}%" for row in study.rows]
     has_warnings = any(row.total.failed or not row.is_steady for row in study.rows)
-    limits = [] if study.is_real else ["These rates show what blocks hold, not what processors manage."]
-    return draw_bars(
-        printable(path.name), _conditions(study), labels, panels, has_warnings=has_warnings, notes=[*_verdicts(study), *limits]
-    )
+    notes = ["The percentage below a bar is its share of cross-shard actions.", *_verdicts(study)]
+    notes += [] if study.is_real else ["These rates show what blocks hold, not what processors manage."]
+    return draw_bars(printable(path.name), _conditions(study), labels, panels, has_warnings=has_warnings, notes=notes)

@@ -84,6 +84,7 @@ PARAMETERS: dict[str, list[Schema]] = {
     "dev_settle": [],
     "dev_holdMessages": [FLAG],
     "dev_heldMessages": [],
+    "dev_mineRound": [],
     "dev_deliverMessage": [SHARD, SHARD],
     "dev_failMessage": [SHARD, SHARD, {"enum": ["skip", "out-of-gas"]}],
     "eth_sendRawTransactionSync": [DATA, COUNT],
