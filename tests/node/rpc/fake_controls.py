@@ -59,6 +59,9 @@ class FakeControls:
     async def held_messages(self) -> list[CrossShardReceipt]:
         return []
 
+    async def mine_round(self) -> list[int]:
+        return [1, 1]
+
     async def deliver_message(self, source, destination) -> CrossShardReceipt:
         self.orders.append(("deliver_message", source, destination))
         return CrossShardReceipt(0, 1, 0, 0, bytes(20), bytes(20), 1, 0, 0, bytes(20), b"")

@@ -23,7 +23,7 @@ MINED = HEAD - 100
 BLOCK_ARGUMENTS = {"block", "numberOrTag", "blockNumber", "filter"}
 NOT_BLOCKS = {
     "after", "amount", "assets", "beaconBlock", "callbackGas", "data", "depth", "destination", "enabled", "epoch", "failure", "from", "gas",
-    "group",
+    "fromOrigin", "group",
     "hash", "id", "input", "interval", "nonce", "number", "options", "output", "pairs", "refundTo", "seconds", "shard", "source", "spender",
     "stream", "timeout", "timestamp", "to", "token", "topic", "uses", "validator", "version", "word",
     "blockOverrides", "config", "overrides",
