@@ -81,7 +81,7 @@ def _wait(session: Session) -> None:
     ]
     session.log("shard_getCrossShardTransaction in the mempool", first)
     session.log("shard_getOutcome in the mempool", first)
-    session.call("evm_mine")
+    session.log("dev_mineRound")
     session.call("evm_setAutomine", True)
     session.call("dev_settle")
     session.log("shard_getCrossShardTransaction of a held call", first)
