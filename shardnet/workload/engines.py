@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -48,7 +49,7 @@ def submit(clients: Sequence[RetryingClient], signed: Signed) -> None:
         clients[shard].batch([("eth_sendRawTransaction", ("0x" + each.hex(),)) for each in transactions])
 
 
-class Engine:
+class Engine(ABC):
     """The chains that a load runs on."""
 
     is_real: bool
@@ -73,12 +74,13 @@ class Engine:
         """The time that the steps on a real network have taken."""
 
     @property
+    @abstractmethod
     def now(self) -> float:
-        raise NotImplementedError
+        """The time on the engine's clock, in seconds."""
 
+    @abstractmethod
     def step(self, signed: Signed) -> list[Block]:
         """Send transactions, let some time pass, and return the new blocks."""
-        raise NotImplementedError
 
     def find_missing(self, signed: Signed) -> str | None:
         """Return the hash of the first transaction that the node does not know. After a failed step, it is the rejected one."""

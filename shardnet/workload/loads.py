@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import deque
 
 from shardnet.workload.actions import Action
@@ -16,7 +17,7 @@ IN_FLIGHT_PER_USER_MAX = 1_000
 """A node's mempool takes 2,048 transactions from one sender."""
 
 
-class Load:
+class Load(ABC):
     """A stream of actions."""
 
     def __init__(self, driver: Driver, cross_share: float) -> None:
@@ -43,9 +44,9 @@ class Load:
         self.was_client_slow = self._engine.is_real and self._engine.waited_seconds - waited_before < (self._engine.now - start) / 2
         return meter
 
+    @abstractmethod
     def _offer(self) -> None:
         """Start the actions that are due."""
-        raise NotImplementedError
 
 
 class FullLoad(Load):
