@@ -41,6 +41,7 @@ _DECLARATIONS = """
     error NotSender(address caller)
     error ShardSupplyTooLow(uint256 supply, uint256 amount)
     error TokensRefused(address receiver)
+    error HookPaidOrigin(address receiver)
     error UnknownTransfer(bytes32 id)
     error UntrustedToken(address caller)
     error ZeroReceiver()

@@ -48,6 +48,7 @@ def test_hook_gets_the_coins_and_only_the_unused_fee_returns(world):
         ("CoinPeer", b"loop", "TokensRefused"),
         ("CoinPeer", b"reenter", "NotRemoteCall"),
         ("CoinPeer", b"pay the token", "TokensRefused"),
+        ("CoinPeer", b"pay the origin", "HookPaidOrigin"),
         ("Peer", b"", "CoinsRefused"),
         ("Sponge", b"", "TokensRefused"),
         ("CoinSponge", b"", "TokensRefused"),
@@ -121,6 +122,13 @@ def test_hook_can_send_change_to_the_sender(world):
     messages = world.network.wait_for_messages(payer.write.pay(receiver, 5, COINS, b"give change", value=COINS + FEE))
     paid = fees(each for each in messages if each.kind != "transfer")
     assert (world.held(1, receiver), payer.shard.balance(payer.address)) == (5, COINS + FEE - paid)
+
+
+def test_coins_that_were_on_the_alias_before_do_not_block_a_transfer(world):
+    alias = world.network.contract_at("IInbox", "0x" + "00" * 18 + "5a02").on[1].read.aliasOf(0, world.token.address)
+    world.network.shards[1].rpc("anvil_setBalance", alias, "0x1")
+    messages = world.network.wait_for_messages(send(world.token.on[0], deploy(world, "CoinPeer")))
+    assert messages[0].success
 
 
 def test_zero_coins_reach_the_hook_without_coins(world):

@@ -146,11 +146,14 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         bytes4 hook = msg.value == 0
             ? IShardERC20Receiver.onTokensReceived.selector
             : IShardERC20CoinReceiver.onTokensAndCoinsReceived.selector;
+        uint256 aliasBalance = msg.sender.balance;
         (bool success, bytes memory output) = to.call{value: msg.value}(abi.encodeWithSelector(hook, shard, sender, amount, data));
         if (!success && output.length != 0) {
             assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
         }
         if (output.length != 32 || bytes32(output) != hook) revert TokensRefused(to);
+        // In the hook, `tx.origin` is the twin's alias. Its coins would go to the twin, and stay there forever.
+        if (msg.sender.balance > aliasBalance) revert HookPaidOrigin(to);
         return TOKENS_ARRIVED;
     }
 

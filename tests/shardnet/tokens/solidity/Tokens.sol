@@ -137,6 +137,7 @@ contract CoinPeer is ShardERC20App {
         while (order == "loop") {}
         if (order == "reenter") Open(address(token)).receiveAndCall{value: coins}(sender, address(this), amount, "");
         if (order == "pay the token") payable(msg.sender).transfer(coins);
+        if (order == "pay the origin") payable(tx.origin).transfer(coins);
         if (order == "give change") OUTBOX.transfer{value: coins}(shard, sender);
     }
 
