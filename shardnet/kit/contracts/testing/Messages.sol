@@ -35,15 +35,10 @@ library Messages {
         return uint64(uint256(cheats.load(address(OUTBOX), bytes32(TOTALS_SLOT + destination))));
     }
 
-    /// Return `queue` followed by the messages of the `Sent` logs `logs` of the shard `source`.
-    function append(Message[] memory queue, Log[] memory logs, uint32 source) internal pure returns (Message[] memory all) {
-        if (logs.length == 0) return queue;
-        all = new Message[](queue.length + logs.length);
-        for (uint256 i; i < queue.length; i++) all[i] = queue[i];
-        for (uint256 i; i < logs.length; i++) {
-            Payload memory payload = abi.decode(bytes.concat(bytes32(uint256(32)), logs[i].data), (Payload));
-            all[queue.length + i] = Message(logs[i].topics[1], source, uint32(uint256(logs[i].topics[2])), payload);
-        }
+    /// Return the message of a `Sent` log of the shard `source`.
+    function fromLog(Log memory log, uint32 source) internal pure returns (Message memory) {
+        Payload memory payload = abi.decode(bytes.concat(bytes32(uint256(32)), log.data), (Payload));
+        return Message(log.topics[1], source, uint32(uint256(log.topics[2])), payload);
     }
 
     /// Return whether a message only brings coins: a transfer or a refund.

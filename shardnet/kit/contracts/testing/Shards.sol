@@ -20,6 +20,8 @@ struct Network {
     Shard[] shards;
     uint32 selected;
     Message[] queue;
+    /// The number of messages that fit behind `queue` in memory.
+    uint256 room;
     /// The slots of arrays and mappings that the test contract or a helper has ever written.
     bytes32[] slots;
     /// The test's `startPrank`, which is suspended while the relay works.
@@ -71,6 +73,7 @@ library Shards {
         require(test != address(0), "there are no shards yet: call startShards in setUp");
         Forge.checkCaller();
         network = abi.decode(address(this) == test ? stored().network : Forge.loadNetwork(), (Network));
+        network.room = 0;
         network.prankSender = sender;
         network.prankOrigin = origin;
         network.isPranking = mode == Cheats.CallerMode.RecurrentPrank && (address(this) == test || !isPrankOf(sender));
@@ -102,7 +105,7 @@ library Shards {
         Shard memory shard = network.shards[network.selected];
         uint256 sent = sentCount(network.shards.length);
         Log[] memory sentLogs = Forge.sentLogs(logs, network.shards.length, sent - shard.queued);
-        network.queue = Messages.append(network.queue, sentLogs, network.selected);
+        for (uint256 i; i < sentLogs.length; i++) enqueue(network, Messages.fromLog(sentLogs[i], network.selected));
         shard.queued = sent;
     }
 
@@ -168,6 +171,22 @@ library Shards {
     /// Set a slot of the selected shard.
     function store(address account, bytes32 slot, bytes32 value) internal {
         Forge.store(account, slot, value);
+    }
+
+    /// Add a message to the end of the queue. The EVM never frees memory, so a full queue doubles instead of growing by one.
+    function enqueue(Network memory network, Message memory message) private pure {
+        Message[] memory queue = network.queue;
+        uint256 length = queue.length;
+        if (network.room == 0) {
+            network.room = length + 1;
+            Message[] memory larger = new Message[](length + network.room);
+            for (uint256 i; i < length; i++) larger[i] = queue[i];
+            queue = larger;
+        }
+        assembly ("memory-safe") { mstore(queue, add(length, 1)) }
+        queue[length] = message;
+        network.queue = queue;
+        network.room--;
     }
 
     /// Return the number of messages that the selected shard has ever sent to the first `count` shards.

@@ -85,6 +85,14 @@ contract RelayTest is ShardTest {
         for (uint256 i; i < 30; i++) cheats.assertEq(deliveries[i].amount, 5 + i);
     }
 
+    /// A copy of the queue for each result would exceed forge's memory limit.
+    function test_relaysAThousandCalls() external {
+        for (uint256 i; i < 1000; i++) probe.ask{value: 0.01 ether}(1, address(probe), abi.encodeCall(Probe.note, ()), 0, 100_000);
+        Delivery[] memory deliveries = relay(2001);
+        cheats.assertTrue(deliveries[2000].kind == MessageKind.Result);
+        cheats.assertEq(OUTBOX.awaitedBy(address(probe)), 0);
+    }
+
     function test_keepsAPrankAndLogs() external {
         takeLogs();
         cheats.deal(BOB, 1);
