@@ -165,7 +165,7 @@ def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Js
     return body
 
 
-def render_log(log: LogView) -> Json:
+def render_log(log: LogView, *, is_removed: bool = False) -> Json:
     """Render one log as a JSON object."""
     return {
         "address": data(log.address),
@@ -177,16 +177,16 @@ def render_log(log: LogView) -> Json:
         "transactionHash": data(log.transaction_hash),
         "transactionIndex": hex(log.transaction_index),
         "logIndex": hex(log.log_index),
-        "removed": False,
+        "removed": is_removed,
     }
 
 
-async def render_logs(logs: Sequence[LogView]) -> msgspec.Raw:
-    """Render logs as an encoded JSON array, yielding to the event loop regularly so that a large result does not block it."""
+async def render_logs(logs: Sequence[LogView], removed: Sequence[LogView] = ()) -> msgspec.Raw:
+    """Render the `removed` logs and then `logs` as an encoded JSON array. Yield regularly, so that the event loop is not blocked."""
     parts: list[bytes] = []
     size = 0
-    for i, log in enumerate(logs, 1):
-        parts.append(_encode(render_log(log)))
+    for i, log in enumerate((*removed, *logs), 1):
+        parts.append(_encode(render_log(log, is_removed=i <= len(removed))))
         size += len(parts[-1])
         if i % ITEMS_PER_TURN == 0 or size >= RENDERED_BYTES_PER_TURN:
             size = 0
