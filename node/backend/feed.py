@@ -64,10 +64,10 @@ class Feed:
             found = BlockRef(chain.tree.head.info.height, chain.tree.head.info.root)
         return found
 
-    def on_revert(self) -> None:
+    def on_revert(self, *, is_reset: bool = False) -> None:
         """Notify listeners that all chains were reverted to a snapshot."""
         self._heads = {chain.number: chain.tree.head.info.root for chain in self._core.chains}
-        self._notify(Reverted())
+        self._notify(Reverted(is_reset))
 
     def pooled(self, shard: int, transaction: Transaction, sender: Address) -> None:
         """Notify listeners that a transaction entered a shard's pool."""

@@ -153,6 +153,9 @@ class TransactionPooled(msgspec.Struct, frozen=True, gc=False):
 class Reverted:
     """Feed event: all chains were reverted to a snapshot, and all pools are empty."""
 
+    is_reset: bool = False
+    """True if the chains start anew, possibly as forks of other chains. No earlier block survives then."""
+
 
 FeedEvent = HeadMoved | TransactionPooled | Reverted
 FeedListener = Callable[[FeedEvent], None]

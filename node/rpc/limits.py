@@ -270,8 +270,10 @@ DRAIN_TIMEOUT_SECONDS = 0.25
 
 A subscriber is slow while its send queue is more than half full. The metric label is `behind_seconds_max`.
 """
-HEADS_BEHIND_MAX = 64
-"""If more new blocks than this are waiting to be announced to subscribers, only the newest is announced. This happens during sync."""
+BLOCKS_PER_PASS = 64
+"""Number of blocks that are reported to subscribers in one pass. A snapshot or revert can run between two passes."""
+REPORTED_LOGS_BYTES_MAX = 16 * 1024 * 1024
+"""Maximum size of the reported logs that a shard caches, to report them as `removed` after a reorg. The oldest are evicted."""
 POOLED_QUEUED_MAX = 8192
 """Maximum number of recent pending transactions cached per shard for subscriptions and filters. The oldest are evicted."""
 POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
@@ -286,7 +288,7 @@ Peers receive a transaction at different times. Without the overlap, switching t
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
 """Maximum size of the response to a peer that polls for pending transactions. The oldest transactions are left out to fit."""
 BLOCK_HASHES_REMEMBERED_MAX = 1024
-"""Number of recent block hashes cached per shard for block filters. Older hashes are read from the shard."""
+"""Number of recent block hashes cached per shard, for block filters and to detect reorgs. Older hashes are read from the shard."""
 LIVE_READ_ATTEMPTS_MAX = 20
 """Number of attempts to read a new block in order to notify subscribers. If all fail, the read is retried at the next block."""
 LIVE_READ_PAUSE_SECONDS = 0.25

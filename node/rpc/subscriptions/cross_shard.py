@@ -91,16 +91,22 @@ class CrossShardEvents:
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:
-        """Drop all tracked receipts after the chains were reverted to a snapshot."""
-        for receipts in (*self._sent.values(), *self._awaited.values(), self._for_beacon):
-            receipts.clear()
+        """Continue from the restored crosslinks after the chains were reverted to a snapshot."""
         self._notified = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
 
     def on_rollback(self, shard: int, height: int) -> None:
         """Drop the tracked receipts of a shard's undone blocks, which are those above `height`."""
-        sent = self._sent[shard]
-        while sent and sent[-1].block_number > height:
-            sent.pop()
+        for receipts in (self._sent[shard], *self._awaited.values(), self._for_beacon):
+            kept = [receipt for receipt in receipts if receipt.source != shard or receipt.block_number <= height]
+            receipts.clear()
+            receipts.extend(kept)
+
+    def on_gap(self, shard: int) -> None:
+        """Disconnect the subscribers that may want a message of a block of `shard` that cannot be reported."""
+        for subscription in self.receipts:
+            ends = (subscription.criteria.source, subscription.criteria.destination)
+            if shard in ends or None in ends:
+                subscription.close_for_gap()
 
     async def on_beacon_head(self) -> None:
         """Handle a new final beacon block: notify subscribers of the newly crosslinked shard blocks and messages."""
@@ -166,7 +172,9 @@ class CrossShardEvents:
     def _remember(self, remembered: deque[OutgoingReceipt], receipt: OutgoingReceipt) -> None:
         if len(remembered) >= self._remembered_max:
             self._observe.limit_hit("receipts_remembered_max")
-            remembered.popleft()
+            evicted = remembered.popleft()
+            for subscription in self.receipts.matching(evicted, evicted.id):
+                subscription.close_for_gap()
         remembered.append(receipt)
 
     async def _notify_crosslinked(self, source: int, pacer: NotificationPacer) -> None:

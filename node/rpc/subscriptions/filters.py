@@ -1,4 +1,4 @@
-"""Filters that clients poll for changes. A filter buffers no results: it only remembers how far its client has read."""
+"""Filters that clients poll for changes. A filter buffers no new results: it remembers how far its client has read."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from bisect import bisect_left
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import msgspec
 import trio
@@ -22,6 +23,7 @@ from node.rpc.limits import (
     FILTERS_MAX,
     REMOTE_FILTER_HASHES_MAX,
 )
+from node.rpc.subscriptions.reported import MissedEventsError
 from node.rpc.subscriptions.session import new_id
 from node.rpc.subscriptions.stream import ShardStream
 from primitives.errors import InvalidQuery, QueryReason
@@ -46,6 +48,14 @@ class Filter:
     """Lowest height that was undone since the last poll started, if any."""
 
 
+class LogChanges(NamedTuple):
+    """The result of polling a log filter."""
+
+    removed: list[LogView]
+    """Logs that earlier polls have returned, and whose blocks have been undone since."""
+    added: tuple[LogView, ...]
+
+
 class Filters:
     """All clients' filters on one shard."""
 
@@ -54,12 +64,14 @@ class Filters:
         self._stream = stream
         self._observe = observe
         self._filters: dict[str, Filter] = {}
+        stream.filters = self
 
     async def add(self, owner: str | None, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
         """Create a filter and return its id. It reports logs that match `criteria`, pool transactions if `is_pool`, or else new blocks.
 
         The filter counts toward the limits of the client `owner`. Raise `RpcError` if a limit is reached or no node serves the shard.
         """
+        await self._stream.check_branch()
         height = await self._source.latest()
         if is_pool:
             await self._stream.remote_pool.refresh()
@@ -98,9 +110,20 @@ class Filters:
         found.polled_at = trio.current_time()
         return found
 
-    def on_revert(self) -> None:
-        """Rewind block and log filters after a revert or a rollback, so that they continue from the shard's new head."""
-        first = self._source.known_height + 1
+    def follows_blocks(self) -> bool:
+        """Return whether there is a block or log filter."""
+        self._expire()
+        return any(not existing.is_pool for existing in self._filters.values())
+
+    def restart(self, height: int) -> None:
+        """Continue block and log filters after block `height` of a chain that was reset."""
+        for existing in self._filters.values():
+            if not existing.is_pool:
+                existing.next = height + 1
+
+    def rewind(self, height: int) -> None:
+        """Rewind block and log filters after the blocks above `height` were undone."""
+        first = height + 1
         for existing in self._filters.values():
             if not existing.is_pool:
                 existing.next = min(existing.next, first)
@@ -110,23 +133,42 @@ class Filters:
         """Return the hashes of blocks or pool transactions since the last poll. A block filter returns at most `FILTER_HASHES_MAX`."""
         if filter_.is_pool:
             await self._stream.remote_pool.refresh()
-            found = self._stream.pooled.since(filter_.next)
-            filter_.next = self._stream.pooled.end
-            return [pooled.hash for pooled in found]
+            return self._pooled_hashes(filter_)
+        await self._stream.check_branch()
         async with _polling(filter_):
             limit = FILTER_HASHES_MAX if self._source.is_here else REMOTE_FILTER_HASHES_MAX
             first = filter_.next
-            heights = await self._source.heights(first, limit)
+            heights = await self._source.heights(first, limit, await self._source.latest())
             with _skipping_pruned(filter_):
                 hashes = [known for number in heights if (known := await self._stream.block_hash(number)) is not None]
             filter_.next = heights[-1] + 1 if heights else first  # a peer may be behind the one that served the last poll
             return hashes if filter_.first_undone is None else hashes[: bisect_left(heights, filter_.first_undone)]
 
-    async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
-        """Return the logs since the last poll. If there are too many, return the earliest blocks' logs and leave the rest for later."""
+    def _pooled_hashes(self, filter_: Filter) -> list[bytes]:
+        pooled = self._stream.pooled
+        try:
+            found = pooled.since(filter_.next)
+        except MissedEventsError:
+            missed = pooled.end - filter_.next
+            filter_.next = pooled.end
+            raise RpcError(SERVER, f"the filter has fallen too far behind, and skips {missed} transactions: poll more often") from None
+        filter_.next = pooled.end
+        return [each.hash for each in found]
+
+    async def logs(self, filter_: Filter) -> LogChanges:
+        """Return the changes since the last poll. If there are too many, return the earliest blocks' logs and leave the rest for later."""
+        await self._stream.check_branch()
         async with _polling(filter_):
             with _skipping_pruned(filter_):
-                return await self._logs(filter_)
+                added = await self._logs(filter_)
+            try:
+                removed = self._stream.reported.take_removed(filter_)
+            except MissedEventsError:
+                self._observe.limit_hit("reported_logs_bytes_max")
+                self._filters = {id: existing for id, existing in self._filters.items() if existing is not filter_}
+                raise RpcError(SERVER, "filter not found: a reorg has removed more logs than can be listed, create a new filter") from None
+            self._stream.reported.add(filter_, added)
+            return LogChanges(removed, added)
 
     async def _logs(self, filter_: Filter) -> tuple[LogView, ...]:
         criteria = filter_.criteria

@@ -1,12 +1,12 @@
-"""Walks through a shard's new blocks for one group of subscribers. A block that cannot be read at the moment is tried again."""
+"""Walks through a shard's new blocks for one group of subscribers. They get every block, or their connections are closed."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from node.backend.interface import RpcObserver
-from node.rpc.limits import HEADS_BEHIND_MAX
-from primitives.errors import InvalidQuery, QueryReason
+from node.rpc.limits import BLOCKS_PER_PASS
+from node.rpc.subscriptions.source import ShardSource
+from primitives.errors import Interrupted, InvalidQuery, QueryReason, Unavailable
 
 
 class BlockUnavailableError(Exception):
@@ -16,10 +16,12 @@ class BlockUnavailableError(Exception):
 class BlockFollower:
     """The position of one group of subscribers in a shard's chain."""
 
-    def __init__(self, height: int, observe: RpcObserver, is_wanted: Callable[[], bool]) -> None:
-        self._observe = observe
+    def __init__(self, source: ShardSource, is_wanted: Callable[[], bool], on_gap: Callable[[], None]) -> None:
+        """Start at the shard's head. `on_gap` is called if a block can never be reported."""
+        self._source = source
         self._is_wanted = is_wanted
-        self.height = height
+        self._on_gap = on_gap
+        self.height = source.known_height
         """The last block that has been reported, or is being reported."""
         self._rollbacks = 0
 
@@ -28,24 +30,33 @@ class BlockFollower:
         self._rollbacks += 1
         self.height = min(self.height, height)
 
-    async def advance(self, newest: int, notify: Callable[[int], Awaitable[None]]) -> None:
-        """Call `notify` for each block up to `newest`. Stop at a block that cannot be read, which the next call tries again."""
+    async def advance(self, newest: int, notify: Callable[[int], Awaitable[None]]) -> bool:
+        """Call `notify` for up to `BLOCKS_PER_PASS` blocks that end at `newest` at the latest. Return True if more blocks are ready.
+
+        Stop at a block that cannot be read at the moment, which the next call tries again.
+        """
         rollbacks = self._rollbacks
-        if newest - self.height > HEADS_BEHIND_MAX:
-            self._observe.limit_hit("heads_behind_max")
-            self.height = newest - 1
-        for number in range(self.height + 1, newest + 1):
+        if not self._is_wanted():
+            self.height = max(self.height, newest)
+            return False
+        try:
+            heights = await self._source.heights(self.height + 1, BLOCKS_PER_PASS, newest)
+        except (Unavailable, Interrupted):
+            return False
+        for number in heights:
             if self._rollbacks != rollbacks:
-                return  # `newest` was undone, and the new head causes another call
+                return False  # `newest` may be undone, and the rollback causes another call
             self.height = number
             try:
-                if self._is_wanted():
-                    await notify(number)
-            except InvalidQuery as error:
-                if error.reason is not QueryReason.HISTORY_BEGINS:
-                    raise
-                # The shard has skipped this block, and no peer has it.
-                self._observe.limit_hit("heads_behind_max")
+                await notify(number)
             except BlockUnavailableError:
                 self.height = min(self.height, number - 1)
-                return
+                return False
+            except Exception as error:
+                self._on_gap()
+                if self._rollbacks == rollbacks:
+                    self.height = newest
+                if isinstance(error, InvalidQuery) and error.reason is QueryReason.HISTORY_BEGINS:
+                    return False  # The shard has skipped this block, and no peer has it.
+                raise
+        return len(heights) == BLOCKS_PER_PASS

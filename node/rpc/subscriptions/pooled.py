@@ -18,6 +18,7 @@ from node.rpc.limits import (
     POOLED_QUEUED_BYTES_MAX,
     POOLED_QUEUED_MAX,
 )
+from node.rpc.subscriptions.reported import MissedEventsError
 from node.rpc.subscriptions.source import ShardSource
 from primitives.errors import InvalidTransaction
 from primitives.hashing import keccak256
@@ -36,6 +37,11 @@ class PooledTransactions:
         self._bytes = 0
         self.end = 0
         """The sequence number that the next transaction to enter the pool will get."""
+
+    @property
+    def start(self) -> int:
+        """The sequence number of the oldest transaction in the log."""
+        return self.end - len(self._entries)
 
     def __contains__(self, hash: bytes) -> bool:
         return hash in self._entry_counts
@@ -80,12 +86,11 @@ class PooledTransactions:
             self._only_remote.discard(oldest.hash)
 
     def since(self, position: int) -> list[TransactionPooled]:
-        """Return the pooled transactions recorded in this log from `position` on. Skip entries that the log no longer holds."""
-        count = self.end - position
-        if count > len(self._entries):
+        """Return the pooled transactions recorded in this log from `position` on. Raise `MissedEventsError` if some were evicted."""
+        if position < self.start:
             self._observe.limit_hit("pooled_queued_max")
-            count = len(self._entries)
-        return [self._entries[i][1] for i in range(len(self._entries) - count, len(self._entries))]
+            raise MissedEventsError
+        return [self._entries[i][1] for i in range(position - self.start, len(self._entries))]
 
     def within(self, seconds: float) -> tuple[PooledTransaction, ...]:
         """Return the transactions added in the last `seconds`, oldest first. If they exceed the size limit, keep the newest."""

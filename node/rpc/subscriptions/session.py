@@ -29,6 +29,8 @@ _TAIL = b"}}"
 """The bytes that close a notification's JSON after its result."""
 CLOSE_TOO_SLOW = 1008
 """WebSocket close code (policy violation) for a client that reads its notifications too slowly."""
+CLOSE_MISSED_EVENTS = 1013
+"""WebSocket close code (try again later) for a connection with a subscription that would otherwise have a gap."""
 Criteria = TypeVar("Criteria")
 
 
@@ -108,6 +110,11 @@ class Subscription(Generic[Criteria]):
         self._buffered = None
         for notification in buffered:
             self._session.put(notification)
+
+    def close_for_gap(self) -> None:
+        """Close the subscriber's connection, because JSON-RPC has no other way to tell it that notifications are missing."""
+        if not self._has_ended:
+            self._session.close(CLOSE_MISSED_EVENTS, "a subscription has missed events: subscribe again, and catch up by block number")
 
     def end(self) -> None:
         """Stop the subscription and drop its buffered notifications."""

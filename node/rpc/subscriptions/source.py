@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
 from node.backend.interface import NetworkBackend, ShardBackend
-from node.backend.values import PooledTransaction
+from node.backend.values import BlockRef, PooledTransaction
 from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.reads import BlockReceipts, Header, StoredHeights
 from node.rpc.errors import BUSY, PRUNED, RpcError, Unhosted
@@ -42,10 +42,14 @@ class ShardSource:
         return self._local is not None
 
     @property
-    def known_height(self) -> int:
-        """Height of the newest block that this node knows of without contacting a peer."""
+    def known_head(self) -> BlockRef:
+        """The newest block that this node knows of without contacting a peer."""
         local = self._local
-        return self._backend.beacon_head().crosslinks[self.number].block.number if local is None else local.heads().latest.number
+        return self._backend.beacon_head().crosslinks[self.number].block if local is None else local.heads().latest
+
+    @property
+    def known_height(self) -> int:
+        return self.known_head.number
 
     async def latest(self) -> int:
         """Return the height that the tag `latest` resolves to for clients. Raise `RpcError` if no node can serve the shard."""
@@ -57,12 +61,11 @@ class ShardSource:
             raise RpcError(BUSY, f"busy: the peer that hosts shard {self.number} has no blocks for that shard yet, try again")
         return ShardHeader.decode(header).number
 
-    async def heights(self, first: int, count: int) -> Sequence[int]:
-        """Return up to `count` heights from `first` to `latest`. Leave out those that `shardnet dev` has skipped."""
-        latest = await self.latest()
-        if self._backend.genesis.parameters.rules.allows_skipped_blocks:
-            return [height for height in await self.request(StoredHeights(first, count)) if height <= latest]
-        return range(first, min(latest + 1, first + count))
+    async def heights(self, first: int, count: int, last: int) -> Sequence[int]:
+        """Return up to `count` heights from `first` to `last`, which must exist. Leave out those that `shardnet dev` has skipped."""
+        if first < last and self._backend.genesis.parameters.rules.allows_skipped_blocks:
+            return [height for height in await self.request(StoredHeights(first, count)) if height <= last]
+        return range(first, min(last + 1, first + count))
 
     async def request(self, request: ClientRequest[Result]) -> Result:
         """Run a request on the shard's executor, locally or at a peer.

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from functools import partial
+from typing import Protocol
 
 import msgspec
 import trio
@@ -16,7 +18,6 @@ from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.reads import Block, BlockLogs, Header, OutgoingIn
 from node.rpc.errors import RpcError
 from node.rpc.limits import (
-    BLOCK_HASHES_REMEMBERED_MAX,
     LIVE_READ_ATTEMPTS_MAX,
     LIVE_READ_PAUSE_SECONDS,
     POOLED_PAUSE_SECONDS,
@@ -26,8 +27,10 @@ from node.rpc.params.forms import data
 from node.rpc.render import render_header, render_log, render_pooled
 from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery
 from node.rpc.subscriptions.follower import BlockFollower, BlockUnavailableError
+from node.rpc.subscriptions.hashes import RecentHashes
 from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.pooled import PooledTransactions, RemotePool
+from node.rpc.subscriptions.reported import MissedEventsError, ReportedLogs
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
 from primitives.errors import Interrupted, Unavailable
@@ -40,10 +43,23 @@ _LOG = logging.getLogger(__name__)
 encode = msgspec.json.Encoder().encode
 
 
+class PolledFilters(Protocol):
+    """The filters of a shard, which its stream tells of reorgs."""
+
+    def follows_blocks(self) -> bool: ...
+
+    def rewind(self, height: int) -> None: ...
+
+    def restart(self, height: int) -> None: ...
+
+
 class ShardStream:
     """Sends notifications to the subscribers of one shard.
 
     Cross-shard messages need many reads, so a second task reports them. It follows the task that reports heads and logs.
+
+    The stream also finds the shard's reorgs. On a shard that the node always hosts, a reorg shows as a lower head. Other shards announce
+    only higher heads, so each block is compared with the hashes seen so far.
     """
 
     def __init__(self, source: ShardSource, cross_shard: CrossShardEvents, observe: RpcObserver, call_gate: CallGate | None = None) -> None:
@@ -60,8 +76,10 @@ class ShardStream:
         self.remote_pool = RemotePool(source, self._on_remote_pooled)
         self._pool_subscribed = trio.Event()
         self._newest: HeadMoved | None = None
-        self._blocks = BlockFollower(source.known_height, observe, lambda: bool(self.heads or self.logs))
-        self._messages = BlockFollower(source.known_height, observe, lambda: bool(cross_shard.receipts))
+        self.reported = ReportedLogs()
+        self.filters: PolledFilters | None = None
+        self._blocks = BlockFollower(source, self._wants_blocks, self._on_gap)
+        self._messages = BlockFollower(source, lambda: bool(cross_shard.receipts), partial(cross_shard.on_gap, source.number))
         self._messages_due = source.known_height
         """The block up to which heads and logs have been reported."""
         self._wake_messages = trio.Event()
@@ -70,39 +88,78 @@ class ShardStream:
         self._local_height = source.known_height if source.is_permanent and source.is_here else None
         """Height of the last reported head, or None if that head was not a block of the local chain."""
         self._notified_pooled = 0
-        self._hashes: dict[int, bytes] = {}
+        self._hashes = RecentHashes()
+        self._has_undone = False
+        """True if log subscribers have yet to be told of a reorg."""
+        self._unchecked_height: int | None = None
+        """The height that a revert has restored, while it is unknown whether that block is on the branch reported so far."""
+        self._checking = trio.Lock()
         self._wake = trio.Event()
+
+    def _wants_blocks(self) -> bool:
+        if self.heads or self.logs:
+            return True
+        has_other_readers = bool(self._cross_shard.receipts) or (self.filters is not None and self.filters.follows_blocks())
+        return has_other_readers and not self.source.is_permanent
+
+    def _on_gap(self) -> None:
+        for subscription in (*self.heads, *self.logs):
+            subscription.close_for_gap()
 
     def on_head(self, event: HeadMoved) -> None:
         """Record the shard's new head and wake the notification task."""
+        # A state sync that ends below a gossiped head is not a rollback.
+        if event.header and self._local_height is not None and event.number < self._local_height:
+            self._undo(event.number)
         self._newest = event
         self._local_height = event.number if event.header else None
-        if len(self._hashes) >= BLOCK_HASHES_REMEMBERED_MAX:
-            del self._hashes[next(iter(self._hashes))]
-        self._hashes[event.number] = event.hash
+        self._hashes.add(event.number, event.hash)
         self._wake.set()
 
-    def on_revert(self) -> None:
-        """Reset the stream after the chains were reverted to a snapshot, so that notifications continue from the shard's new head."""
-        self._newest = None
-        self._awaits_logs = None
-        self._hashes.clear()
-        self._blocks.height = self.source.known_height
-        self._messages.height = self.source.known_height
-        self._messages_due = self.source.known_height
+    def on_revert(self, *, is_reset: bool) -> None:
+        """Continue from the shard's new head after the chains were reverted to a snapshot, or reset."""
+        head = self.source.known_head
+        self._newest = HeadMoved(self.source.number, head.number, head.hash, b"")
         self._local_height = None
+        if is_reset:
+            self._undo(0)
+            self._unchecked_height = None
+            self._blocks.height = self._messages.height = self._messages_due = head.number
+            if self.filters is not None:
+                self.filters.restart(head.number)
+            return
+        # A snapshot survives a rollback of its blocks, so reverting to it can switch to another branch.
+        if self._unchecked_height is not None or self._hashes.get(head.number) != head.hash:
+            self._unchecked_height = head.number
+        self._undo(head.number)
 
-    def is_rollback(self, event: HeadMoved) -> bool:
-        """Return whether a change of head undoes blocks that this node has stored."""
-        # A state sync that ends below a gossiped head is not a rollback.
-        return bool(event.header) and self._local_height is not None and event.number < self._local_height
+    async def check_branch(self) -> None:
+        """If a revert may have switched to another branch, go back to the last block that the two branches share."""
+        if self._unchecked_height is None:
+            return
+        async with self._checking:
+            if self._unchecked_height is not None:
+                await self._undo_other_branch(self._unchecked_height)
+                self._unchecked_height = None
 
-    def on_rollback(self, height: int) -> None:
-        """Rewind the stream after the blocks above `height` were undone, so that their replacements are reported."""
-        self._hashes.clear()
+    async def _undo_other_branch(self, newest: int) -> None:
+        common = await self._hashes.common_height(newest, self._read_hash)
+        if common is not None:
+            self._undo(common)
+
+    def _undo(self, height: int) -> None:
+        """Rewind all subscriptions and filters after the blocks above `height` were undone, so that their replacements are reported."""
+        self._hashes.undo(height)
         self._blocks.rewind(height)
         self._messages.rewind(height)
         self._messages_due = min(self._messages_due, height)
+        self._cross_shard.on_rollback(self.source.number, height)
+        if self.filters is not None:
+            self.filters.rewind(height)
+        self.reported.undo(height)
+        self._has_undone = True
+        self._awaits_logs = None
+        self._wake.set()
 
     def on_pooled(self, event: TransactionPooled) -> None:
         """Record a transaction that entered the local pool."""
@@ -152,7 +209,11 @@ class ShardStream:
         while True:
             await self._wake_messages.wait()
             self._wake_messages = trio.Event()
-            await self._guarded(lambda pacer: self._messages.advance(self._messages_due, partial(self._notify_messages, pacer)))
+            await self._guarded(self._advance_messages)
+
+    async def _advance_messages(self, pacer: NotificationPacer) -> None:
+        if await self._messages.advance(self._messages_due, partial(self._notify_messages, pacer)):
+            self._wake_messages.set()
 
     async def _guarded(self, notify: Callable[[NotificationPacer], Awaitable[None]]) -> None:
         try:
@@ -164,17 +225,22 @@ class ShardStream:
 
     async def block_hash(self, number: int) -> bytes | None:
         """Return the hash of the final block at a height, or None if there is none yet."""
-        known = self._hashes.get(number)
-        if known is None:
-            header = await self.source.request(Header(number))
-            known = None if header is None else ShardHeader.decode(header).chain_hash()
-        return known
+        return self._hashes.get(number) or await self._read_hash(number)
+
+    async def _read_hash(self, number: int) -> bytes | None:
+        header = await self.source.request(Header(number))
+        return None if header is None else ShardHeader.decode(header).chain_hash()
 
     async def _notify_pooled(self, pacer: NotificationPacer) -> None:
         if not (self.pooled_hashes or self.pooled_whole):
             self._notified_pooled = self.pooled.end
             return
-        fresh = self.pooled.since(self._notified_pooled)
+        try:
+            fresh = self.pooled.since(self._notified_pooled)
+        except MissedEventsError:
+            fresh = []
+            for subscription in (*self.pooled_hashes, *self.pooled_whole):
+                subscription.close_for_gap()
         self._notified_pooled = self.pooled.end
         for i, event in enumerate(fresh):
             if self.pooled_hashes:
@@ -186,12 +252,29 @@ class ShardStream:
 
     async def _notify_pooled_and_blocks(self, pacer: NotificationPacer) -> None:
         await self._notify_pooled(pacer)
+        await self.check_branch()
+        while self._has_undone:
+            self._has_undone = False
+            await self._notify_removed(pacer)
         if (newest := self._newest) is None:
             return
         try:
-            await self._blocks.advance(newest.number, partial(self._notify_block, newest, pacer))
+            if await self._blocks.advance(newest.number, partial(self._notify_block, newest, pacer)):
+                self._wake.set()
         finally:
             self._release_messages(self._blocks.height)
+
+    async def _notify_removed(self, pacer: NotificationPacer) -> None:
+        for subscription in self.logs:
+            try:
+                removed = self.reported.take_removed(subscription)
+            except MissedEventsError:
+                self._observe.limit_hit("reported_logs_bytes_max")
+                subscription.close_for_gap()
+                continue
+            for log in removed:
+                await pacer.notify_one(subscription, encode(render_log(log, is_removed=True)))
+            await pacer.spend()
 
     def _release_messages(self, height: int) -> None:
         self._messages_due = height
@@ -209,17 +292,30 @@ class ShardStream:
             return
         header = ShardHeader.decode(encoded)
         block_hash = header.chain_hash()
+        if not self.source.is_permanent:
+            await self._check_ancestors(header, block_hash)
         candidates = await self._log_candidates(header, pacer)
         # The block may be undone during a read, which may then return its replacement. That is reported in its turn.
         if self._blocks.height < number:
             return
+        self._hashes.add(number, block_hash)
         if self.heads and self._awaits_logs != block_hash:
             self._awaits_logs = block_hash
             await pacer.notify(self.heads, encode(render_header(block_hash, header)))
         logs = await self._read(BlockLogs(block_hash)) if candidates else ()
         self._awaits_logs = None
-        if self._blocks.height >= number:
-            await self._notify_logs(logs, candidates, pacer)
+        await self._notify_logs(logs, candidates, pacer)
+
+    async def _check_ancestors(self, header: ShardHeader, block_hash: bytes) -> None:
+        """Rewind if a block does not continue the blocks seen so far. Raise `BlockUnavailableError` if peers disagree about that."""
+        parent = header.number - 1
+        if self._hashes.contradicts(parent, header.parent_hash):
+            with suppress(Unavailable, Interrupted, RpcError):
+                await self._undo_other_branch(parent)
+            if self._blocks.height >= parent:
+                raise BlockUnavailableError
+        elif self._hashes.contradicts(header.number, block_hash):
+            self._undo(parent)
 
     async def _notify_messages(self, pacer: NotificationPacer, number: int) -> None:
         view = await self._read(Block(number))
@@ -247,8 +343,11 @@ class ShardStream:
         for log in logs:
             rendered = b""
             for subscription in candidates:
+                if self._blocks.height < log.block_number:
+                    return  # the block has been undone
                 if subscription.criteria.matches(log):
                     rendered = rendered or encode(render_log(log))
+                    self.reported.add(subscription, (log,))
                     await pacer.notify_one(subscription, rendered)
                 else:
                     await pacer.spend()

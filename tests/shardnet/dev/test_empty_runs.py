@@ -11,7 +11,7 @@ from msgspec import structs
 from node.controls.controls import Controls
 from node.core.effects import Now
 from node.driver import clock
-from node.rpc.limits import HEADS_BEHIND_MAX
+from node.rpc.limits import BLOCKS_PER_PASS
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 from shardnet.dev import controls, driver, empty_runs
@@ -137,4 +137,4 @@ async def test_subscribers_never_lag_too_far_however_many_blocks_fit_in_a_slice(
             nursery.cancel_scope.cancel()
         heights.append(node.network.core.shards[0].tree.head.info.height)
     assert heights[-1] == 301
-    assert max(later - earlier for earlier, later in pairwise(heights)) <= HEADS_BEHIND_MAX
+    assert max(later - earlier for earlier, later in pairwise(heights)) <= BLOCKS_PER_PASS

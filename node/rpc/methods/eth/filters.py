@@ -58,7 +58,8 @@ async def get_filter_changes(context: Context, arguments: list[object]) -> objec
     filter_ = filters.get(_id(arguments[0]))
     if filter_.criteria is None:
         return [data(found) for found in await filters.hashes(filter_)]
-    return await render_logs(await filters.logs(filter_))
+    changes = await filters.logs(filter_)
+    return await render_logs(changes.added, changes.removed)
 
 
 @shard_method("eth_getFilterLogs(id) -> array", cost=Cost.HEAVY, forwarding=Forwarding.NEVER)
