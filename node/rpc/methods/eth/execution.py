@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from node.executors.requests.calls import Call, CreateAccessList, EstimateGas, FeeHistory
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
@@ -11,7 +13,8 @@ from node.rpc.methods.dev.silent_reverts import call_error
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.forms import data, parse_number_or_tag, parse_quantity, quantity
 from node.rpc.pending import parse_call_at
-from shard.views import BlockSelector, CallRequest, NextBlock, small
+from shard.transactions.model import TRANSACTION_GAS
+from shard.views import BlockSelector, CallRequest, FeeHistoryBlock, NextBlock, small
 
 TIP_DEFAULT_WEI = 1_000_000_000
 """Suggested tip in wei per gas when recent blocks have no signed transactions. The pool itself requires no tip."""
@@ -19,6 +22,10 @@ TIP_SUGGESTED_MAX_WEI = 500_000_000_000
 TIP_BLOCKS = 20
 """Number of recent blocks from which the suggested priority fee is computed."""
 TIP_PERCENTILE = 60.0
+FULL_BLOCK_PERCENT = 80
+"""A block that uses at least this share of its gas limit counts as full, so its transactions have competed for their places."""
+BACKLOG_TRANSACTIONS_MIN = 256
+"""Smallest number of pending transactions that can count as a backlog."""
 BLOB_BASE_FEE_WEI = 1
 """The minimum blob base fee of EIP-4844. It always applies, because there are no blobs."""
 
@@ -68,12 +75,28 @@ async def _suggested_tip(context: Context) -> int:
 
     Each recent block with signed transactions gives one sample: the tip at percentile `TIP_PERCENTILE`. The suggestion is the median of
     the samples. Deliveries pay no tip, so counting them would suggest 0, which senders would then follow and confirm.
+
+    A block with room shows only what its senders chose to pay, so its sample is at most `TIP_DEFAULT_WEI`. Senders that add a margin to
+    the suggestion would otherwise raise it for ever.
     """
     shard = context.shard()
     latest = shard.heads().latest
     history = await shard.request(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
-    tips = sorted(small(block.rewards[0]) for block in history if block.has_tips)
+    has_backlog = _is_backlog(shard.pool_counts().pending, history)
+    tips = sorted(_tip_sample(block, has_backlog=has_backlog) for block in history if block.has_tips)
     return min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
+
+
+def _is_backlog(pending: int, history: Sequence[FeeHistoryBlock]) -> bool:
+    """Return whether the pending transactions need over two of the fullest recent blocks. Time, size and messages also limit a block."""
+    most_gas = max((block.gas_used for block in history), default=0)
+    return pending >= BACKLOG_TRANSACTIONS_MIN and pending * TRANSACTION_GAS > 2 * most_gas
+
+
+def _tip_sample(block: FeeHistoryBlock, *, has_backlog: bool) -> int:
+    tip = small(block.rewards[0])
+    is_full = 100 * block.gas_used >= FULL_BLOCK_PERCENT * block.gas_limit
+    return tip if is_full or has_backlog else min(tip, TIP_DEFAULT_WEI)
 
 
 @shard_method("eth_gasPrice() -> string")
@@ -92,7 +115,7 @@ async def base_fee(context: Context, arguments: list[object]) -> object:
 
 @shard_method("eth_maxPriorityFeePerGas() -> string")
 async def max_priority_fee_per_gas(context: Context, arguments: list[object]) -> object:
-    """Suggested tip, from the tips paid in the last 20 blocks. Deliveries do not count."""
+    """Suggested tip, from the tips paid in the last 20 blocks. It exceeds 1 gwei only while blocks are full."""
     return hex(max(await _suggested_tip(context), context.shard().heads().tip_min))
 
 

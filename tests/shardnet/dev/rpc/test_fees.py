@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from node.rpc.methods.eth.execution import BACKLOG_TRANSACTIONS_MIN
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.apps.placement.apply import ContractMove
@@ -38,7 +39,7 @@ def suggested_tips(dev: Dev) -> set[int]:
     }
 
 
-@pytest.mark.parametrize(("paid", "suggested"), [(None, GWEI), (7 * GWEI, 7 * GWEI), (0, 0)])
+@pytest.mark.parametrize(("paid", "suggested"), [(None, GWEI), (7 * GWEI, GWEI), (GWEI // 2, GWEI // 2), (0, 0)])
 def test_deliveries_do_not_change_the_suggested_tip(dev: Dev, paid: int | None, suggested: int) -> None:
     if paid is not None:
         pay_tip(dev, paid)
@@ -64,7 +65,20 @@ def test_fee_history_has_the_tips_of_signed_transactions_only(dev: Dev) -> None:
     dev("evm_mine", shard=1)
     assert len(dev("eth_getBlockByNumber", "latest", False, shard=1)["transactions"]) == 4
     assert dev("eth_feeHistory", 1, "latest", [0, 100], shard=1)["reward"] == [[hex(7 * GWEI)] * 2]
+
+
+def test_suggested_tip_follows_full_blocks(dev: Dev) -> None:
+    dev("dev_setBlockGasLimit", hex(25_000), shard=1)
+    pay_tip(dev, 7 * GWEI)
     assert suggested_tips(dev) == {7 * GWEI}
+
+
+def test_suggested_tip_follows_blocks_with_spare_gas_while_transactions_pile_up(dev: Dev) -> None:
+    pay_tip(dev, 7 * GWEI)
+    dev("dev_setAutomine", False)
+    transfer = {"from": SENDER, "to": TO, "gas": hex(21_000)}
+    dev.client.batch([("eth_sendTransaction", (transfer,))] * BACKLOG_TRANSACTIONS_MIN, "/shard/1")
+    assert dev("eth_maxPriorityFeePerGas", shard=1) == hex(7 * GWEI)
 
 
 def built_call(dev: Dev, *callback_gas: str) -> dict[str, str]:
