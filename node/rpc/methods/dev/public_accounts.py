@@ -6,6 +6,7 @@ therefore gets only a signed transaction.
 
 from __future__ import annotations
 
+import secrets
 from contextlib import suppress
 
 import msgspec
@@ -27,6 +28,8 @@ _FIELDS = ("from", "to", "value", "data", "input", "gas", "chainId")
 _NAME_CHARACTERS_MAX = 40
 _FEE_CAP_FACTOR = 2
 """The max fee per gas, as a multiple of the suggested gas price. The explorer's transfer form reserves the same amount."""
+_SALT_WEI_MAX = 2**24
+"""Largest random amount that is taken off the max fee per gas. It is under 0.02 gwei."""
 
 
 @dev_method("dev_sendTestTransaction(call) -> string", cost=Cost.QUEUED, is_control=False)
@@ -37,6 +40,8 @@ async def send_test_transaction(context: Context, arguments: list[object]) -> ob
     call = parse_call(fields, _WHERE, context.chain_id, 0)
     gas = await _read_number(context, "eth_estimateGas", fields) if call.gas is None else call.gas
     fee = _FEE_CAP_FACTOR * await _read_number(context, "eth_gasPrice")
+    if not context.backend.runs_all_validators():
+        fee = _salted(fee)
     tip = min(fee, await _read_number(context, "eth_maxPriorityFeePerGas"))
     async with context.public_accounts.turn(context.chain, account):
         nonce = await _read_number(context, "eth_getTransactionCount", data(account.address), "pending")
@@ -52,6 +57,15 @@ async def send_test_transaction(context: Context, arguments: list[object]) -> ob
             data=call.data,
         )
         return await _send(context, raw)
+
+
+def _salted(fee: int) -> int:
+    """Return a max fee with a random part, so that the transaction differs from any that another node signs for the same nonce.
+
+    Two requests would otherwise get one hash and one successful receipt, although only one of them is paid. The salt is subtracted, so
+    that an account can still send all but the reserved amount. A very low fee is raised first, to leave room for that.
+    """
+    return max(fee, 4 * _SALT_WEI_MAX) - 1 - secrets.randbelow(_SALT_WEI_MAX)
 
 
 def _parse_fields(value: object) -> dict[str, object]:

@@ -8,6 +8,7 @@ import trio
 from coincurve import PrivateKey
 from eth_account import Account
 
+from node.backend.backend import NodeBackend
 from node.rpc.errors import BUSY, INTERNAL, INVALID_PARAMS, METHOD_NOT_FOUND, REVERTED, SERVER
 from node.rpc.forwarding.routing import PEER_METHODS
 from node.rpc.limits import HEAVY_CALL_COST, TEST_SEND_WAIT_SECONDS_MAX
@@ -64,7 +65,14 @@ async def test_transaction_is_signed_for_the_endpoints_shard_with_estimated_gas(
         assert Account.recover_transaction(raw) == TRANSFER["from"]
         assert [found[name] for name in ("chainId", "type", "to", "value", "input")] == [hex(CHAIN_ID + 1), "0x2", TO, "0x5", "0x01"]
         assert 21_000 < int(found["gas"], 16) < 22_000
-        assert int(found["maxFeePerGas"], 16) == 2 * int(await client.result("eth_gasPrice", path="/shard/1"), 16)
+        reserved = 2 * int(await client.result("eth_gasPrice", path="/shard/1"), 16)
+        assert 0.99 * reserved < int(found["maxFeePerGas"], 16) <= reserved
+
+
+async def test_two_nodes_sign_different_transactions_for_equal_requests(monkeypatch):
+    monkeypatch.setattr(NodeBackend, "runs_all_validators", lambda self: False)
+    async with public_node() as one, public_node() as other:
+        assert await one.result(METHOD, TRANSFER) != await other.result(METHOD, TRANSFER)
 
 
 async def test_concurrent_and_batched_requests_get_consecutive_nonces():
