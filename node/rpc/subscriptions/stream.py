@@ -17,12 +17,7 @@ from node.backend.values import HeadMoved, TransactionPooled
 from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.reads import Block, BlockLogs, Header, OutgoingIn
 from node.rpc.errors import RpcError
-from node.rpc.limits import (
-    LIVE_READ_ATTEMPTS_MAX,
-    LIVE_READ_PAUSE_SECONDS,
-    POOLED_PAUSE_SECONDS,
-    POOLED_PER_TURN,
-)
+from node.rpc.limits import LIVE_READ_ATTEMPTS_MAX, LIVE_READ_PAUSE_SECONDS, POOLED_PAUSE_SECONDS, POOLED_PER_TURN
 from node.rpc.params.forms import data
 from node.rpc.render import render_header, render_log, render_pooled
 from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery
@@ -33,7 +28,7 @@ from node.rpc.subscriptions.pooled import PooledTransactions, RemotePool
 from node.rpc.subscriptions.reported import MissedEventsError, ReportedLogs
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
-from primitives.errors import Interrupted, Unavailable
+from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from primitives.headers import ShardHeader
 from primitives.support.log_events import LogEvent
 from shard.executor.store.index import LogMatcher
@@ -139,7 +134,8 @@ class ShardStream:
             return
         async with self._checking:
             if self._unchecked_height is not None:
-                await self._undo_other_branch(self._unchecked_height)
+                with suppress(InvalidQuery):  # A pruned block is finalized, so both branches have it.
+                    await self._undo_other_branch(self._unchecked_height)
                 self._unchecked_height = None
 
     async def _undo_other_branch(self, newest: int) -> None:

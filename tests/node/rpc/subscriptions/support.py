@@ -128,7 +128,7 @@ class Node(FakeNode):
         fake = self.shards[shard]
         assert isinstance(fake, Chain)
         number = len(fake.blocks)
-        view = replace(header(number), logs_bloom=b"\xff" * 256 if logs else bytes(256))
+        view = replace(header(number), parent_hash=fake.blocks[-1].hash, logs_bloom=b"\xff" * 256 if logs else bytes(256))
         block_hash = view.hash()
         placed = tuple(replace_view(t, block_number=number, block_hash=block_hash) for t in transactions)
         fake.blocks.append(BlockView(block_hash, view.encode(), 700, placed))

@@ -128,7 +128,8 @@ async def test_block_and_log_notifications_are_delayed_until_a_peer_can_serve_th
         assert await numbers(socket, 3) == [11, 11, 12]
 
 
-async def test_subscription_skips_blocks_that_every_node_has_pruned(peer, mover, monkeypatch):
+@pytest.mark.parametrize("topic", [("eth_subscribe", "newHeads"), ("eth_subscribe", "logs"), ("shard_subscribe", "receipts")])
+async def test_subscriber_is_disconnected_at_a_block_that_every_node_has_pruned(peer, mover, monkeypatch, topic):
     answer = peer.shards[0]._answer
 
     def without_block_11(request):
@@ -139,11 +140,11 @@ async def test_subscription_skips_blocks_that_every_node_has_pruned(peer, mover,
     monkeypatch.setattr(peer.shards[0], "_answer", without_block_11)
     async with running(mover, Peers(peer)) as it:
         socket = await it.socket()
-        await socket.subscribe("eth_subscribe", "newHeads")
+        await socket.subscribe(*topic)
         peer.block()
         mover.hear(peer.block())
-        assert await numbers(socket, 1) == [12]
-        assert it.observer.limits == ["heads_behind_max"]
+        await socket.more()
+        assert (socket.code, socket.messages) == (1013, [])
 
 
 async def test_log_request_fails_on_a_peer_that_lacks_the_block(peer, mover):

@@ -47,7 +47,7 @@ async def test_block_filter_returns_a_backlog_in_bounded_pages(monkeypatch):
 
 
 async def test_block_filter_gets_uncached_hashes_without_reading_full_blocks(monkeypatch):
-    monkeypatch.setattr("node.rpc.subscriptions.stream.BLOCK_HASHES_REMEMBERED_MAX", 1)
+    monkeypatch.setattr("node.rpc.subscriptions.hashes.BLOCK_HASHES_REMEMBERED_MAX", 1)
     client = make_client()
 
     async def block(request):
@@ -69,13 +69,15 @@ async def test_pending_transaction_filter_returns_each_new_transaction_once():
     assert await client.result("eth_getFilterChanges", id) == []
 
 
-async def test_pending_transaction_filter_backlog_is_bounded(monkeypatch):
+async def test_pending_transaction_filter_fails_once_if_it_has_missed_transactions(monkeypatch):
     monkeypatch.setattr("node.rpc.subscriptions.pooled.POOLED_QUEUED_MAX", 3)
     client = make_client()
     id = await client.result("eth_newPendingTransactionFilter")
     for _ in range(5):
         client.node.pool()
-    assert len(await client.result("eth_getFilterChanges", id)) == 3
+    assert "skips 5 transactions" in (await client.error("eth_getFilterChanges", id))[1]
+    hash = "0x" + client.node.pool().hex()
+    assert await client.result("eth_getFilterChanges", id) == [hash]
     assert client.observer.limits == ["pooled_queued_max"]
 
 

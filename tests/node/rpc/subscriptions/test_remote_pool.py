@@ -84,8 +84,9 @@ async def test_transaction_stays_known_until_its_last_entry_is_evicted(node, aut
     peer = make_node()
     start_serving(node)
     poll = await pending_filter(node, peer)
-    hashes = [node.pool(raw) for raw in (FIRST, FIRST, SECOND)]
-    assert await poll() == hashes[1:]
+    for raw in (FIRST, FIRST, SECOND):
+        hash = node.pool(raw)
+        assert await poll() == [hash]
     node.shards[0] = None
     peer.pool(FIRST)
     assert await poll() == []

@@ -25,15 +25,16 @@ def logs(data: int) -> tuple[LogView, ...]:
     return (LogView(CONTRACT, (), bytes([data]), 0, b"", b"\x0a" * 32, 0, 0, 0),)
 
 
-async def test_subscribers_get_the_logs_of_blocks_that_replace_undone_ones():
+async def test_subscribers_get_the_removed_logs_and_then_those_of_the_new_blocks():
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "logs", {})
         it.node.block(logs=logs(1))
-        assert (await socket.notification())[1]["data"] == "0x01"
+        first = (await socket.notification())[1]
         roll_back(it.node, 10)
         it.node.block(logs=logs(2))
         it.node.block(logs=logs(3))
+        assert (await socket.notification())[1] == first | {"removed": True}
         assert (await socket.notification())[1]["data"] == "0x02"
 
 

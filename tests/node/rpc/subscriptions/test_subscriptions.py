@@ -70,16 +70,15 @@ async def test_after_a_revert_subscribers_get_new_blocks_at_already_notified_hei
         assert (told, result["number"]) == (finalized, "0xb")
 
 
-async def test_subscribers_get_only_the_newest_head_after_a_large_block_backlog(monkeypatch):
-    monkeypatch.setattr(follower, "HEADS_BEHIND_MAX", 3)
+async def test_subscribers_get_every_head_of_a_large_block_backlog(monkeypatch):
+    monkeypatch.setattr(follower, "BLOCKS_PER_PASS", 3)
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
         for _ in range(9):
             it.node.block(told=False)
         it.node.block()
-        assert (await socket.notification())[1]["number"] == hex(20)
-        assert it.observer.limits == ["heads_behind_max"]
+        assert [int((await socket.notification())[1]["number"], 16) for _ in range(10)] == list(range(11, 21))
 
 
 async def test_subscriber_gets_heads_only_from_the_shard_of_its_endpoint():
@@ -168,13 +167,17 @@ async def test_log_read_is_retried_while_the_shard_is_busy(monkeypatch):
         assert (await socket.notification())[1]["blockNumber"] == "0xb"
 
 
-async def test_error_in_one_block_is_logged_and_subscribers_still_get_the_next_block(monkeypatch, caplog):
+async def test_error_in_one_block_is_logged_and_disconnects_subscribers_but_does_not_stop_the_stream(caplog):
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
         it.node.feed.tell(HeadMoved(0, 11, b"\1" * 32, b"not a header"))
         await settled()
         assert "live_fault chain=0" in caplog.text
+        await socket.more()
+        assert socket.code == session.CLOSE_MISSED_EVENTS
+        socket = await it.socket()
+        await socket.subscribe("eth_subscribe", "newHeads")
         it.node.block(told=False)
         it.node.block()
         assert (await socket.notification())[1]["number"] == "0xc"

@@ -6,7 +6,7 @@ import pytest
 
 from node.rpc.limits import SEPARATE_STATUSES_MAX
 from node.rpc.subscriptions import cross_shard
-from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery, ReceiptFilter
+from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery
 from node.rpc.subscriptions.source import ShardSource
 from primitives.limits import WIDE_LIMITS
 from tests.node.rpc.fake import Observer
@@ -24,7 +24,7 @@ class Watched:
         genesis = self.node.genesis
         self.node.genesis = genesis.model_copy(update={"parameters": genesis.parameters.model_copy(update=limits)})
         self.events = CrossShardEvents(self.node, Observer())
-        self.events.receipts.matching = lambda *_: [ReceiptFilter()]
+        self.events.receipts.matching = lambda *_: [SimpleNamespace(close_for_gap=lambda: None)]
 
     async def spend(self, count):
         pass

@@ -475,7 +475,7 @@ INTENDED = [
     Intended(
         "reverts and filters",
         "A revert restores the pools and all settings of the next block, and a failed one deletes nothing. "
-        "Filters omit undone blocks, and `eth_getFilterLogs` consumes nothing. `[]` matches any topic. "
+        "Filters omit undone blocks or report their logs as removed, and `eth_getFilterLogs` consumes nothing. `[]` matches any topic. "
         "Any pooled transaction can be dropped alone, and a replaced one leaves the pool. "
         "A new timestamp interval counts from the latest block. A rollback of 0 blocks keeps account edits.",
         "The peers' behaviour looks accidental.",
