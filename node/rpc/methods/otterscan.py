@@ -6,12 +6,13 @@ from collections.abc import Sequence
 
 import msgspec
 
+from node.backend.turns import take_turn
 from node.executors.requests.calls import Creator, Search, SentBy, TraceTransaction
 from node.executors.requests.reads import BlockReceipts, Header, Outline, ReceiptsAt
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.errors import invalid_params
-from node.rpc.limits import OTS_PAGE_MAX
+from node.rpc.limits import HEAVY_CALL_COST, ITEMS_PER_TURN, OTS_PAGE_MAX
 from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_code
 from node.rpc.render import Json, render_header, render_outline, render_receipt, render_transaction
@@ -101,13 +102,13 @@ async def _details(context: Context, selector: BlockSelector) -> object:
     return {"block": block, "issuance": issuance, "totalFees": hex(fees)}
 
 
-@shard_method("ots_getBlockDetails(numberOrTag) -> object|null")
+@shard_method("ots_getBlockDetails(numberOrTag) -> object|null", cost=Cost.HEAVY)
 async def block_details(context: Context, arguments: list[object]) -> object:
     """Block with its transaction count and total fees instead of its transactions."""
     return await _details(context, _selector(arguments[0], "argument 0"))
 
 
-@shard_method("ots_getBlockDetailsByHash(hash) -> object|null")
+@shard_method("ots_getBlockDetailsByHash(hash) -> object|null", cost=Cost.HEAVY)
 async def block_details_by_hash(context: Context, arguments: list[object]) -> object:
     """Block with its transaction count and total fees instead of its transactions."""
     return await _details(context, parse_hash(arguments[0], "argument 0"))
@@ -118,7 +119,7 @@ def _listed(context: Context, view: TransactionView) -> Json:
     return body | {"input": str(body["input"])[:SELECTOR_CHARACTERS]}
 
 
-@shard_method("ots_getBlockTransactions(numberOrTag, page, size) -> object|null")
+@shard_method("ots_getBlockTransactions(numberOrTag, page, size) -> object|null", cost=Cost.HEAVY)
 async def block_transactions(context: Context, arguments: list[object]) -> object:
     """One page of a block's transactions. Pages count from the end of the block, starting at 0."""
     selector = _selector(arguments[0], "argument 0")
@@ -139,12 +140,15 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
 
 
 async def _found(context: Context, receipts: Sequence[ReceiptView], *, is_first: bool, is_last: bool) -> Json:
-    return {
-        "txs": [render_transaction(receipt.transaction, context.deliveries) for receipt in receipts],
-        "receipts": [await render_receipt(receipt) | {"timestamp": receipt.transaction.timestamp} for receipt in receipts],
-        "firstPage": is_first,
-        "lastPage": is_last,
-    }
+    transactions = []
+    rendered = []
+    # A page never splits a block, so it can have thousands of transactions.
+    for count, receipt in enumerate(receipts, 1):
+        transactions.append(render_transaction(receipt.transaction, context.deliveries))
+        rendered.append(await render_receipt(receipt) | {"timestamp": receipt.transaction.timestamp})
+        if count % ITEMS_PER_TURN == 0:
+            await take_turn(calls=HEAVY_CALL_COST)
+    return {"txs": transactions, "receipts": rendered, "firstPage": is_first, "lastPage": is_last}
 
 
 @shard_method("ots_searchTransactionsBefore(address, number, size) -> object", cost=Cost.QUEUED)

@@ -75,7 +75,7 @@ async def modules(context: Context, arguments: list[object]) -> object:
     return {name.replace(".", "_").partition("_")[0]: MODULE_VERSION for name in sorted(_table(context))}
 
 
-@network_method("rpc.discover() -> object")
+@network_method("rpc.discover() -> object", cost=Cost.HEAVY)
 async def discover(context: Context, arguments: list[object]) -> object:
     """OpenRPC document of this endpoint's methods."""
     schemas = await trio.to_thread.run_sync(result_schemas)

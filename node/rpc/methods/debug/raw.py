@@ -6,7 +6,7 @@ import trio
 
 from node.executors.requests.reads import Block, BlockReceipts, Header
 from node.rpc.context import Context
-from node.rpc.declarations import shard_method
+from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import ITEMS_PER_TURN
 from node.rpc.params.forms import data, parse_block
 from node.rpc.render import transaction_type
@@ -28,7 +28,7 @@ def _block_of(view: BlockView) -> bytes:
     return encode_list(view.header + encode_list(b"".join(transactions)) + encode_list(b"") + encode_list(b""))
 
 
-@shard_method("debug_getRawBlock(block) -> string|null")
+@shard_method("debug_getRawBlock(block) -> string|null", cost=Cost.HEAVY)
 async def raw_block(context: Context, arguments: list[object]) -> object:
     """Block as RLP."""
     view = await context.shard().request(Block(parse_block(arguments[0], "argument 0")))
@@ -40,7 +40,7 @@ def _receipt_of(view: ReceiptView) -> bytes:
     return encode_receipt(transaction_type(view.transaction.raw), view.status, view.cumulative_gas_used, view.logs_bloom, logs)
 
 
-@shard_method("debug_getRawReceipts(block) -> array|null")
+@shard_method("debug_getRawReceipts(block) -> array|null", cost=Cost.HEAVY)
 async def raw_receipts(context: Context, arguments: list[object]) -> object:
     """Receipts as encoded in the receipts trie."""
     views = await context.shard().request(BlockReceipts(parse_block(arguments[0], "argument 0")))
