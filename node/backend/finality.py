@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import trio
-
 from consensus.beacon.committees import instance_of
 from consensus.beacon.lineage import BeaconHeader, SetProof, header_of, prove_set
 from consensus.beacon.state import FrozenMember, ShardRecord
 from node.backend.beacon_reads import skipped_committees_error
+from node.backend.turns import take_turn
 from node.backend.values import BlockRef
 from node.core.core import Core
 from node.core.history.bounds import lineage_begins
@@ -102,7 +101,7 @@ class FinalityReads:
             record = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
             if record is None:
                 break
-            await trio.lowlevel.checkpoint()
+            await take_turn(calls=1)
             began = int.from_bytes(record[0][_CHAIN_PREFIX_BYTES:], "big")
             certificate = self._certificate(began * self._core.context.parameters.epoch_length)
             if certificate is None or self._members(certificate.instance.epoch) is None:

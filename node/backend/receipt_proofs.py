@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 
-import trio
-
 from consensus.beacon.lineage import Handover, SetProof, genesis_committee, header_of, needed_changes
 from consensus.beacon.receipt_proof import (
     PROOF_BYTES_MAX,
@@ -19,6 +17,7 @@ from consensus.beacon.receipt_proof import (
     build_receipt_proof,
 )
 from node.backend.beacon_reads import find_crosslink, pruned_error, skipped_committees_error
+from node.backend.turns import take_turn
 from node.core.core import Core
 from node.core.history.bounds import beacon_begins, lineage_begins
 from node.core.records import beacon_block_key, certificate_key, set_proof_key
@@ -115,7 +114,7 @@ class ReceiptProofs:
 
     async def _block(self, height: int) -> BeaconBlock:
         # Decoding a block can take 20 ms.
-        await trio.lowlevel.checkpoint()
+        await take_turn(calls=1)
         stored = self._store.read(beacon_block_key(self._beacon, height))
         if stored is None:
             raise pruned_error(beacon_begins(self._store.read))
@@ -132,7 +131,7 @@ class ReceiptProofs:
             began = int.from_bytes(key[_CHAIN_PREFIX_BYTES:], "big")
             if began > epoch:
                 break
-            await trio.lowlevel.checkpoint()
+            await take_turn(calls=1)
             boundary = began * parameters.epoch_length
             certificate = self._store.read(certificate_key(self._beacon, boundary))
             assert certificate is not None, "a boundary has a finalization of its own"

@@ -25,8 +25,6 @@ from primitives.forks import ChainConfig
 
 CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
 """Resource usage of the client whose request is being handled. None for local clients and for peers."""
-CHARGE: ContextVar[Callable[[int], None] | None] = ContextVar("charge", default=None)
-"""Counts further calls against the current client's rate limit, for a method whose cost depends on its result. None if it has no limit."""
 USER_AGENT: ContextVar[bytes] = ContextVar("user_agent", default=b"")
 """The User-Agent header of the current HTTP request or WebSocket handshake. Empty for peers."""
 IS_FROM_WEBSITE = ContextVar("is_from_website", default=False)

@@ -11,8 +11,8 @@ from operator import or_
 from typing import Any, TypeVar, get_args, get_type_hints
 
 import msgspec
-import trio
 
+from node.backend.turns import take_turn
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.limits import ITEMS_PER_TURN
 from primitives.api.forms import to_json
@@ -27,7 +27,7 @@ class Cost(IntEnum):
 
     LIGHT = auto()
     HEAVY = auto()
-    """A call counts as `node.rpc.limits.HEAVY_CALL_COST` calls against the rate limits."""
+    """A call counts as `node.rpc.limits.HEAVY_CALL_COST` calls against the rate limits. At exactly this cost, it starts with a turn."""
     SLOW = auto()
     """A call can run for a long time. If it is forwarded to a peer and times out, it is not retried at another peer."""
     QUEUED = auto()
@@ -100,6 +100,8 @@ def shard_method(
         assert name not in DECLARED, f"{name} is declared twice"
         returns = _result_type(handler) if name.startswith(OWN_PREFIXES) else None
         serve = handler if returns is None else _returning_json(handler)
+        if cost is Cost.HEAVY:
+            serve = _in_turn(serve)
         method = Method(serve, len(arguments) - optional, optional, many, joins, is_control=is_control, reads_history=reads_history)
         summary = (handler.__doc__ or "").partition("\n")[0]
         DECLARED[name] = Declaration(
@@ -129,6 +131,16 @@ def _result_type(handler: Handler) -> Any:
     return reduce(or_, (option for option in get_args(annotation) if option is not msgspec.Raw))
 
 
+def _in_turn(handler: Handler) -> Handler:
+    """Make concurrent calls start one after another (`node.backend.turns`). Slower methods do their work in an executor instead."""
+
+    async def serve(context: Context, arguments: list[object]) -> object:
+        await take_turn()
+        return await handler(context, arguments)
+
+    return serve
+
+
 def _returning_json(handler: Handler) -> Handler:
     async def serve(context: Context, arguments: list[object]) -> object:
         result = await handler(context, arguments)
@@ -144,7 +156,7 @@ async def _list_to_json(records: list[object]) -> list[object]:
     converted: list[object] = []
     for start in range(0, len(records), ITEMS_PER_TURN):
         if start:
-            await trio.lowlevel.checkpoint()
+            await take_turn()
         converted += to_json(records[start : start + ITEMS_PER_TURN])
     return converted
 

@@ -11,8 +11,9 @@ from typing import Any, TypeVar
 import msgspec
 import trio
 
+from node.backend.turns import CHARGE, CLIENT
 from node.executors.rebuild_time import BatchDeadline
-from node.rpc.context import CHARGE, CLIENT_USAGE, USER_AGENT, Context, Method
+from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method
 from node.rpc.dialects import DIALECT, Dialect, advise_on_code_size, choose_dialect, in_dialect
 from node.rpc.errors import (
     BATCH_PAUSED,
@@ -209,6 +210,7 @@ class Dispatcher:
         """
         has_controls = self._context.backend.genesis.parameters.developer_controls
         CHARGE.set(charge)
+        CLIENT.set(CLIENT_USAGE.get())
         IS_LENIENT.set(has_controls)
         DIALECT.set(choose_dialect(USER_AGENT.get(), is_anvil=self._context.is_anvil) if has_controls else Dialect.GETH)
         commas = body.count(b",")

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
-import trio
 from eth_abi import decode
 
+from node.backend.turns import run_in_thread
 from node.executors.requests.calls import Creator
 from node.rpc.context import Context
 from node.rpc.contracts import LOOKUP_ERRORS, read_code
@@ -156,7 +156,7 @@ async def _find_creation(context: Context, shards: Sequence[int], contract: byte
             found = await read(context, shard, Creator(contract))
         except RpcError:
             continue
-        nonce = None if found is None else await trio.to_thread.run_sync(_nonce_of, found[1], contract)
+        nonce = None if found is None else await run_in_thread(partial(_nonce_of, found[1], contract))
         if found is not None and nonce is not None:
             return found[1], nonce
     return None

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from node.backend.turns import take_turn
 from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.errors import RpcError, history_start
+from node.rpc.limits import HEAVY_CALL_COST
 from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason, Unavailable
 from primitives.hashing import keccak256
@@ -19,6 +21,7 @@ from shard.views import LogFilter, LogView
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 STREAMS_MAX = 256
 """Maximum number of revenue streams (named sources of a contract's income) per response. Those with the most payments are listed."""
+_LOGS_PER_TURN = 1024
 _PAID_TOPICS = 4
 _PAID_BYTES = 64
 
@@ -58,10 +61,14 @@ async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tu
             last = _final(context, number)
             start = await _first_since(context, number, times[0], last)
             end = last + 1 if times[1] is None else await _first_since(context, number, times[1], last)
-            _add(found, await _read(context, number, start, end - 1, stream) if start < end else ())
+            logs = await _read(context, number, start, end - 1, stream) if start < end else ()
         except (RpcError, InvalidQuery, Unavailable):
             # The response lists this shard as missing.
             missing.append(number)
+            continue
+        for first in range(0, len(logs), _LOGS_PER_TURN):
+            await take_turn(calls=HEAVY_CALL_COST)
+            _add(found, logs[first : first + _LOGS_PER_TURN])
     return found, missing
 
 

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-import trio
-
+from node.backend.turns import take_turn
 from node.backend.values import PooledTransaction, PoolView
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, dev_method, shard_method
 from node.rpc.errors import RESPONSE_TOO_LARGE, RpcError
-from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_BYTES_MAX, POOL_LISTED_MAX
+from node.rpc.limits import HEAVY_CALL_COST, ITEMS_PER_TURN, POOL_LISTED_BYTES_MAX, POOL_LISTED_MAX
 from node.rpc.params.forms import data, parse_address
 from node.rpc.render import render_pooled
 from shard.transactions import read_transaction
@@ -32,12 +31,16 @@ def _sentence(pooled: PooledTransaction) -> str:
     return f"{to}: {transaction.value} wei + {transaction.gas_limit} gas \N{MULTIPLICATION SIGN} {transaction.max_fee_per_gas} wei"
 
 
-async def _by_nonce(waiting: _Waiting, show: Show) -> dict[str, object]:
-    shown: dict[str, object] = {}
-    for i, (nonce, pooled) in enumerate(waiting.items()):
-        if i % ITEMS_PER_TURN == 0:
-            await trio.lowlevel.checkpoint()
-        shown[str(nonce)] = show(pooled)
+async def _by_sender(senders: Mapping[bytes, _Waiting], show: Show) -> dict[str, dict[str, object]]:
+    shown: dict[str, dict[str, object]] = {}
+    count = 0
+    for sender, waiting in senders.items():
+        by_nonce = shown[data(sender)] = {}
+        for nonce, pooled in waiting.items():
+            by_nonce[str(nonce)] = show(pooled)
+            count += 1
+            if count % ITEMS_PER_TURN == 0:
+                await take_turn(calls=HEAVY_CALL_COST)
     return shown
 
 
@@ -49,10 +52,6 @@ def _check_size(context: Context, *listed: _Waiting) -> None:
             RESPONSE_TOO_LARGE,
             f"response too large: the pooled transactions exceed {POOL_LISTED_BYTES_MAX} bytes; use eth_getTransactionByHash",
         )
-
-
-async def _by_sender(senders: Mapping[bytes, _Waiting], show: Show) -> dict[str, object]:
-    return {data(sender): await _by_nonce(waiting, show) for sender, waiting in senders.items()}
 
 
 def _checked_content(context: Context) -> PoolView:
@@ -92,11 +91,11 @@ async def inspect(context: Context, arguments: list[object]) -> object:
 async def pending_transactions(context: Context, arguments: list[object]) -> object:
     """All transactions in the pool, as in Hardhat: first the executable ones, then those behind a nonce gap."""
     content = _checked_content(context)
-    senders = (*content.pending.values(), *content.queued.values())
-    return [each for waiting in senders for each in (await _by_nonce(waiting, render_pooled)).values()]
+    groups = [await _by_sender(senders, render_pooled) for senders in (content.pending, content.queued)]
+    return [each for group in groups for by_nonce in group.values() for each in by_nonce.values()]
 
 
-@shard_method("txpool_contentFrom(address) -> object")
+@shard_method("txpool_contentFrom(address) -> object", cost=Cost.HEAVY)
 async def content_from(context: Context, arguments: list[object]) -> object:
     """Transactions of one sender in the pool, by nonce."""
     address = parse_address(arguments[0], "argument 0")
@@ -104,4 +103,5 @@ async def content_from(context: Context, arguments: list[object]) -> object:
     pending = content.pending.get(address, {})
     queued = content.queued.get(address, {})
     _check_size(context, pending, queued)
-    return {"pending": await _by_nonce(pending, render_pooled), "queued": await _by_nonce(queued, render_pooled)}
+    groups = {"pending": pending, "queued": queued}
+    return {name: (await _by_sender({address: waiting}, render_pooled))[data(address)] for name, waiting in groups.items()}

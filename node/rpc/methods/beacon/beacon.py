@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterable
 from typing import Annotated, Any
 
-import trio
 from msgspec.structs import asdict, replace
 
 from node.backend.beacon_interface import BeaconBlockView, VersionView
+from node.backend.turns import take_turn
 from node.backend.values import BlockRef
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, network_method
@@ -137,7 +137,7 @@ async def get_block(context: Context, arguments: list[object]) -> BeaconBlock | 
     )
 
 
-@network_method("beacon_getValidators() -> array")
+@network_method("beacon_getValidators() -> array", cost=Cost.HEAVY)
 async def get_validators(context: Context, arguments: list[object]) -> list[RegisteredValidator]:
     """All registered validators, each with its stake and its vote counts in the current epoch."""
     return [
@@ -155,7 +155,7 @@ async def get_validators(context: Context, arguments: list[object]) -> list[Regi
     ]
 
 
-@network_method("beacon_getCommittees(epoch?) -> object|null")
+@network_method("beacon_getCommittees(epoch?) -> object|null", cost=Cost.HEAVY)
 async def get_committees(context: Context, arguments: list[object]) -> EpochCommittees:
     """Committee of each chain in an epoch."""
     epoch = None if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
@@ -194,10 +194,10 @@ def _range(context: Context, first: object, count: object, at: int) -> range:
 
 async def _blocks(context: Context, heights: Iterable[int]) -> AsyncIterator[BeaconBlockView]:
     for height in heights:
+        await take_turn(calls=1)
         view = context.backend.beacon.block(height)
         if view is not None:
             yield view
-        await trio.lowlevel.checkpoint()
 
 
 def _shard(context: Context, argument: object) -> int:

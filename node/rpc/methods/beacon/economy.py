@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
+from typing import TypeVar
 
 import msgspec
-import trio
 
 from consensus.beacon.economy import open_ledger
 from consensus.beacon.staked import Accounts, StakedState
@@ -17,11 +17,11 @@ from consensus.economy.ledger import Ledger
 from consensus.economy.messages import Outcome
 from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
 from node.backend.interface import ShardBackend
+from node.backend.turns import charge, take_turn
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
-from node.rpc.declarations import Forwarding, network_method
+from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params, require_block
-from node.rpc.limits import ITEMS_PER_TURN
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.api.economy import EpochEconomy, RewardParts, SupplyBalances, SupplyFlow, ValidatorRewards
@@ -48,6 +48,12 @@ EPOCHS_MAX = 1000
 """Maximum number of epochs in one response. beacon_getStakes also uses it as the maximum length of its list of unbonding stake."""
 TICKETS_READ_MAX = 4096
 """Maximum number of an account's delegation and undelegation requests ("tickets"), settled or not, that one call reads per shard."""
+_EPOCH_WORK = 8
+_WORK_PER_TURN = 128
+"""Work between two turns, counted in decoded rewards of validators. The rest of an epoch's record counts as `_EPOCH_WORK`."""
+_STAKES_PER_CALL = 16
+"""Number of entries of beacon_getStakes that count as one more call against the rate limit."""
+Entry = TypeVar("Entry")
 _TERMS = SupplyBalances.__struct_encode_fields__
 """The JSON name of each balance, indexed by `Term`."""
 
@@ -82,7 +88,7 @@ def _balances(terms: Sequence[int]) -> SupplyBalances:
     return SupplyBalances(*map(Quantity, terms))
 
 
-@network_method("beacon_getEconomy(epoch?) -> object|null", forwarding=Forwarding.IF_PRUNED)
+@network_method("beacon_getEconomy(epoch?) -> object|null", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
 async def get_economy(context: Context, arguments: list[object]) -> EpochEconomy | None:
     """How many coins are in stakes, the treasury and other holdings in an epoch, and how many moved between them."""
     state = _state(context)
@@ -91,60 +97,61 @@ async def get_economy(context: Context, arguments: list[object]) -> EpochEconomy
     return None if found is None else _epoch_economy(found)
 
 
-@network_method("beacon_getEconomyHistory(from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
+@network_method("beacon_getEconomyHistory(from?, count?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
 async def get_history(context: Context, arguments: list[object]) -> list[EpochEconomy]:
     """The result of `beacon_getEconomy` for each of several past epochs."""
-    current = _state(context).economy.accounts.epoch
-    history = []
-    for accounts in _past(context, current, arguments[0], arguments[1], 0):
-        history.append(_epoch_economy(accounts))
-        if len(history) % ITEMS_PER_TURN == 0:
-            await trio.lowlevel.checkpoint()
-    return history
+    return await _past(context, arguments[0], arguments[1], 0, _epoch_economy)
 
 
-def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Return the coin supply records of `number` past epochs, beginning at epoch `start`. If `start` is None, return the newest.
+async def _past(context: Context, start: object, number: object, place: int, convert: Callable[[Accounts], Entry | None]) -> list[Entry]:
+    """Convert the coin supply records of `number` past epochs, beginning at epoch `start`, or else the newest. Each costs one call.
 
     `start` and `number` are raw JSON-RPC arguments. `place` is the position of `start` in the request, for use in error messages.
     """
+    current = _state(context).economy.accounts.epoch
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: the epoch count is {count}, want 1 to {EPOCHS_MAX}")
     first = max(current - count, 0) if start is None else parse_quantity(start, f"argument {place}", 64)
-    found: list[Accounts | None] = []
+    epochs = range(first, min(first + count, current))
+    charge(len(epochs))
+    found = []
+    work = 0
     try:
-        for epoch in reversed(range(first, min(first + count, current))):
-            found.append(context.backend.beacon.accounts(epoch))
+        for epoch in reversed(epochs):
+            if work >= _WORK_PER_TURN:
+                work = 0
+                await take_turn()
+            if (accounts := context.backend.beacon.accounts(epoch)) is not None:
+                found.append(convert(accounts))
+                work += _EPOCH_WORK + len(accounts.earned)
     except InvalidQuery as error:
         if start is not None or error.reason is not QueryReason.HISTORY_BEGINS:
             raise
-    return [accounts for accounts in reversed(found) if accounts is not None]
+    return [entry for entry in reversed(found) if entry is not None]
 
 
-@network_method("beacon_getValidatorRewards(validator, from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
+@network_method("beacon_getValidatorRewards(validator, from?, count?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
 async def get_rewards(context: Context, arguments: list[object]) -> list[ValidatorRewards]:
     """Rewards that a validator's owner and its delegators earned in past epochs. `commission` includes the part on the owner's stake."""
     validator = parse_quantity(arguments[0], "argument 0", 32)
-    current = _state(context).economy.accounts.epoch
-    found = []
-    for accounts in _past(context, current, arguments[1], arguments[2], 1):
-        if validator < len(accounts.earned):
-            earned = accounts.earned[validator]
-            found.append(
-                ValidatorRewards(
-                    epoch=Quantity(accounts.epoch),
-                    owner=Quantity(earned.owner),
-                    delegators=Quantity(earned.delegators),
-                    commission=Quantity(earned.commission),
-                )
-            )
-    return found
+    return await _past(context, arguments[1], arguments[2], 1, partial(_rewards, validator))
 
 
-def _validator(index: int, validator: Validator, state: StakedState) -> ValidatorStake:
+def _rewards(validator: int, accounts: Accounts) -> ValidatorRewards | None:
+    if validator >= len(accounts.earned):
+        return None
+    earned = accounts.earned[validator]
+    return ValidatorRewards(
+        epoch=Quantity(accounts.epoch),
+        owner=Quantity(earned.owner),
+        delegators=Quantity(earned.delegators),
+        commission=Quantity(earned.commission),
+    )
+
+
+def _validator(index: int, validator: Validator, weight: int) -> ValidatorStake:
     has_increase = validator.commission_from > 0
-    weight = next((member.stake for member in state.epoch_sets[-2].members if member.index == index), 0)
     return ValidatorStake(
         index=Quantity(index),
         public_key=data(validator.public_key),
@@ -166,15 +173,17 @@ def _validator(index: int, validator: Validator, state: StakedState) -> Validato
     )
 
 
-@network_method("beacon_getStakes() -> object")
+@network_method("beacon_getStakes() -> object", cost=Cost.HEAVY)
 async def get_stakes(context: Context, arguments: list[object]) -> Stakes:
     """Each validator's stake, commission and votes, plus the stake that is unbonding."""
     state = _state(context)
     economy = state.economy
     rules = context.backend.genesis.parameters.economy
+    weights = {member.index: member.stake for member in state.epoch_sets[-2].members}
+    charge((len(state.validators) + len(economy.lots[:EPOCHS_MAX])) // _STAKES_PER_CALL)
     return Stakes(
         epoch=Quantity(economy.accounts.epoch),
-        validators=[_validator(index, validator, state) for index, validator in enumerate(state.validators)],
+        validators=[_validator(index, validator, weights.get(index, 0)) for index, validator in enumerate(state.validators)],
         unbonding=[
             UnbondingStake(
                 validator=Quantity(lot.validator),
@@ -194,7 +203,7 @@ async def get_stakes(context: Context, arguments: list[object]) -> Stakes:
     )
 
 
-@network_method("beacon_getDelegations(address) -> array", forwarding=Forwarding.FROM_PEERS)
+@network_method("beacon_getDelegations(address) -> array", cost=Cost.HEAVY, forwarding=Forwarding.FROM_PEERS)
 async def get_delegations(context: Context, arguments: list[object]) -> list[Delegation]:
     """An account's delegated stake on all shards, and its pending requests to delegate or undelegate (`tickets`)."""
     account = parse_address(arguments[0], "argument 0")
@@ -257,6 +266,7 @@ def _of_shard(number: int, response: object) -> list[Delegation]:
 
 async def _word(shard: ShardBackend, height: int, variable: str, *keys: int | bytes) -> int:
     """Read one entry of a mapping in the Staking contract's storage. A nested mapping takes several keys."""
+    charge(1)
     return int.from_bytes(require_block(await shard.request(Storage(height, STAKING, big(staking_slot(variable, *keys))))), "big")
 
 
@@ -291,14 +301,14 @@ def _proposal(proposal: Proposal, ledger: Ledger) -> GovernanceProposal:
     )
 
 
-@network_method("beacon_getProposals() -> array")
+@network_method("beacon_getProposals() -> array", cost=Cost.HEAVY)
 async def get_proposals(context: Context, arguments: list[object]) -> list[GovernanceProposal]:
     """Governance proposals that are open, or passed but not yet in effect."""
     ledger = open_ledger(_state(context), context.backend.genesis.parameters)
     return [_proposal(proposal, ledger) for proposal in ledger.proposals]
 
 
-@network_method("beacon_sendOperation(data) -> string")
+@network_method("beacon_sendOperation(data) -> string", cost=Cost.HEAVY)
 async def send_operation(context: Context, arguments: list[object]) -> Data:
     """Submits a staking or governance request that a validator signed, and returns its id."""
     _state(context)
@@ -315,7 +325,7 @@ async def send_operation(context: Context, arguments: list[object]) -> Data:
     return data(instruction_id(instruction))
 
 
-@network_method("beacon_sendEvidence(data) -> boolean")
+@network_method("beacon_sendEvidence(data) -> boolean", cost=Cost.HEAVY)
 async def send_evidence(context: Context, arguments: list[object]) -> bool:
     """Submits two conflicting votes as evidence, so that the validator who signed them is slashed."""
     try:

@@ -9,9 +9,10 @@ import trio
 from msgspec.structs import asdict
 
 from node.backend.interface import ShardBackend
+from node.backend.turns import charge
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
-from node.rpc.declarations import network_method
+from node.rpc.declarations import Cost, network_method
 from node.rpc.errors import SERVER, PeerBusy, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
@@ -75,6 +76,7 @@ async def _local_status(context: Context, wanted: bytes) -> CrossShardTransactio
             sender = await shard.transaction(wanted)
             if sender is not None and sender.raw[0] in RECEIPT_TYPES:
                 return None  # the hash is the id of a message whose source shard is not hosted here
+            charge(len(sent[1:MESSAGES_PER_TRANSACTION_MAX]))
             sent_at = await time_of(shard, sent[0].block_hash)
             statuses = [await message_status(context, receipt, sent_at) for receipt in sent[:MESSAGES_PER_TRANSACTION_MAX]]
             return CrossShardTransaction(transaction_hash=data(wanted), receipts=statuses)
@@ -124,7 +126,7 @@ def message_of(context: Context, receipt: CrossShardReceipt) -> CrossShardMessag
     )
 
 
-@network_method("shard_getPendingReceipts(source, destination, nonce?) -> object")
+@network_method("shard_getPendingReceipts(source, destination, nonce?) -> object", cost=Cost.HEAVY)
 async def get_pending_receipts(context: Context, arguments: list[object]) -> PendingMessages:
     """Messages from one shard to another that are not delivered yet."""
     source, destination = _channel(context, arguments)
@@ -222,6 +224,7 @@ async def build_transfer(context: Context, arguments: list[object]) -> UnsignedT
         return UnsignedTransfer(chain_id=call.chain_id, to=call.to, data=call.data, value=call.value, fee=call.fee)
     # Asking peers about every shard would turn one request into dozens.
     others = [number for number, shard in context.hosted() if number == source or (shard is not None and number != destination)]
+    charge(len(others))
     for other in others:
         if await _is_contract(context, other, to):
             problem = f"the recipient is a contract on shard {other}, but not on shard {destination}"

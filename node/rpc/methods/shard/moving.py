@@ -85,7 +85,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
     return homes[0]
 
 
-@network_method("shard_buildMove(group, assets, shard) -> object")
+@network_method("shard_buildMove(group, assets, shard) -> object", cost=Cost.QUEUED)
 async def build_move(context: Context, arguments: list[object]) -> MovePlan:
     """Unsigned transactions that move contracts to another shard: the move request, and the consent of each contract's creator."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
@@ -121,7 +121,7 @@ async def _invitation(context: Context, contract: bytes, source: int, target: in
     return Invitation(data(contract), _sent_by(creator, _mover_call(context, target, call)))
 
 
-@network_method("shard_getMove(hash) -> object|null")
+@network_method("shard_getMove(hash) -> object|null", cost=Cost.HEAVY)
 async def get_move(context: Context, arguments: list[object]) -> MoveStatus | None:
     """Completed steps of a contract's move between shards, and the transactions for the next step; null for an unknown move."""
     move_id = parse_hash(arguments[0], "argument 0")

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from node.backend.interface import ShardBackend
+from node.backend.turns import charge
 from node.backend.values import BeaconHead
 from node.executors.requests.reads import Account, AccountsPage
 from node.rpc.context import Context
@@ -105,6 +106,7 @@ async def get_balances(context: Context, arguments: list[object]) -> Balances:
     tag = "latest" if arguments[1] is None else parse_number_or_tag(arguments[1], "argument 1")
     if isinstance(tag, int):
         raise invalid_params("invalid argument 1: want a block tag such as latest, because a block number applies to only one shard")
+    charge(context.backend.genesis.parameters.shard_count - 1)
     entries = []
     total = 0
     for number, shard in context.hosted():

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 import msgspec
 
+from node.backend.turns import charge
 from node.executors.requests.reads import Receipt
-from node.rpc.context import CHARGE, Context
+from node.rpc.context import Context
 from node.rpc.errors import RpcError, Unhosted
 from node.rpc.history import for_client, has_pruned_history
 from node.rpc.params.forms import data
@@ -181,8 +182,7 @@ class OutcomeReader:
 
     def _mined(self, shard: int, receipt: ReceiptView) -> Mined:
         """Decode a receipt's messages, and charge the client one call for the receipt."""
-        if (charge := CHARGE.get()) is not None:
-            charge(1)
+        charge(1)
         self.log_bytes += sum(len(log.data) for log in receipt.logs)
         transaction = receipt.transaction
         sent = []

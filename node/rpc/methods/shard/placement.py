@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
 from heapq import nlargest
 
-import trio
 from msgspec import UNSET
 
+from node.backend.turns import charge, run_in_thread
 from node.executors.requests.reads import RecordedLoad
 from node.rpc.context import Context
 from node.rpc.contracts import Home, count_created, find_home
-from node.rpc.declarations import network_method, shard_method
+from node.rpc.declarations import Cost, network_method, shard_method
 from node.rpc.errors import RpcError, invalid_params
 from node.rpc.moving import find_obstacle
 from node.rpc.params.forms import data, parse_address, parse_quantity
@@ -75,7 +76,7 @@ def _epoch_load(load: ShardLoad, limits: Limits, seconds: list[float]) -> EpochL
     )
 
 
-@network_method("shard_getLoad() -> object")
+@network_method("shard_getLoad() -> object", cost=Cost.HEAVY)
 async def get_load(context: Context, arguments: list[object]) -> NetworkLoad:
     """Each shard's gas used and cross-shard transactions over one epoch, and which block limit the shard is closest to reaching."""
     loads = await read_loads(context)
@@ -94,7 +95,7 @@ def _pair_member(name: bytes, shared: set[bytes]) -> PairMember:
     return PairMember(shard=Quantity(shard_of(name)), address=None if is_users_name(name) else data(address), everywhere=address in shared)
 
 
-@network_method("shard_getAffinity(address?) -> array")
+@network_method("shard_getAffinity(address?) -> array", cost=Cost.QUEUED)
 async def get_affinity(context: Context, arguments: list[object]) -> list[ContractPair]:
     """Pairs of contracts that call each other, highest gas cost first; optionally only the pairs of one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
@@ -115,7 +116,7 @@ async def get_affinity(context: Context, arguments: list[object]) -> list[Contra
         return nlargest(AFFINITY_MAX, pairs, key=lambda pair: price(pair[0]))
 
     found: list[ContractPair] = []
-    for edge, through in await trio.to_thread.run_sync(work):
+    for edge, through in await run_in_thread(work):
         ends = shard_of(edge.a), shard_of(edge.b)
         delay = 0.0 if ends[0] == ends[1] else delays.get(ends, delays.get(ends[::-1]))
         found.append(
@@ -153,15 +154,15 @@ async def _suggestion(context: Context, move: Move, warnings: list[MoveWarning])
     )
 
 
-@network_method("shard_advisePlacement() -> object")
+@network_method("shard_advisePlacement() -> object", cost=Cost.QUEUED)
 async def advise_placement(context: Context, arguments: list[object]) -> PlacementAdvice:
     """Suggested moves of contracts to other shards, each with its cost, savings and warnings. No contract is moved."""
     parameters = context.backend.genesis.parameters
     loads = await read_loads(context)
     shared = await shared_contracts(context, loads)
     limits = _limits(context)
-    graph = await trio.to_thread.run_sync(graph_of, loads, parameters.shard_count, limits, shared)
-    advised = await trio.to_thread.run_sync(advise, graph)
+    graph = await run_in_thread(partial(graph_of, loads, parameters.shard_count, limits, shared))
+    advised = await run_in_thread(partial(advise, graph))
     # A contract's counts remain for some epochs after its owner has followed the advice.
     moves = [move for move in advised if not await has_left(context, move) and not await has_copies(context, move)]
     return PlacementAdvice(
@@ -171,11 +172,12 @@ async def advise_placement(context: Context, arguments: list[object]) -> Placeme
 
 
 async def _homes(context: Context, address: bytes) -> list[Home]:
+    charge(context.backend.genesis.parameters.shard_count)
     found = await on_each_shard(context, lambda shard: find_home(context, shard, address))
     return [home for home in found.values() if home is not None]
 
 
-@network_method("shard_locate(address) -> array")
+@network_method("shard_locate(address) -> array", cost=Cost.QUEUED)
 async def locate(context: Context, arguments: list[object]) -> list[ContractLocation]:
     """The shards that a contract is or was on, with the block numbers of its arrival and departure."""
     address = parse_address(arguments[0], "argument 0")
@@ -194,7 +196,7 @@ async def locate(context: Context, arguments: list[object]) -> list[ContractLoca
     ]
 
 
-@network_method("shard_chooseShard(address, uses?) -> object")
+@network_method("shard_chooseShard(address, uses?) -> object", cost=Cost.QUEUED)
 async def choose_shard(context: Context, arguments: list[object]) -> ShardChoice:
     """Recommended shard for a new contract, with its chain id, its endpoint and the reasons for the choice."""
     deployer = parse_address(arguments[0], "argument 0")
@@ -232,7 +234,7 @@ def _recorded(context: Context, number: int, encoded: bytes, version: int | None
     )
 
 
-@shard_method("shard_getRecordedLoad(from, count?) -> object")
+@shard_method("shard_getRecordedLoad(from, count?) -> object", cost=Cost.HEAVY)
 async def get_recorded_load(context: Context, arguments: list[object]) -> RecordedLoadPage:
     """Load measurements for up to `count` of this shard's confirmed blocks, starting at `from`, as input for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import msgspec
 
 from node.rpc.context import Context
-from node.rpc.declarations import Forwarding, network_method
+from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.errors import SERVER, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data, parse_hash
@@ -19,7 +19,7 @@ from primitives.errors import InvalidProof, InvalidQuery
 from shard.views import OutgoingReceipt
 
 
-@network_method("shard_getReceiptProof(hash) -> object|null", forwarding=Forwarding.FROM_PEERS)
+@network_method("shard_getReceiptProof(hash) -> object|null", cost=Cost.HEAVY, forwarding=Forwarding.FROM_PEERS)
 async def get_receipt_proof(context: Context, arguments: list[object]) -> MessageProof | msgspec.Raw | None:
     """Offline-verifiable proof of a cross-shard message, found by message id or transaction hash; null until the message is final."""
     wanted = parse_hash(arguments[0], "argument 0")

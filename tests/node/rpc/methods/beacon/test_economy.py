@@ -10,10 +10,9 @@ import trio
 from consensus.economy.flows import FLOWS, PARTS, Term
 from consensus.economy.messages import Outcome
 from consensus.economy.records import Proposal
+from node.backend.turns import CHARGE
 from node.monitoring.collectors import economy_families
 from node.rpc.declarations import DECLARED
-from node.rpc.limits import ITEMS_PER_TURN
-from node.rpc.methods.beacon import economy
 from node.rpc.methods.schemas import result_schemas
 from node.rpc.transport.app import RpcRouter
 from primitives.blocks import Evidence
@@ -23,6 +22,8 @@ from primitives.rules import DRAFT, NEWEST
 from primitives.votes import Instance, Vote, VoteKind
 from tests.consensus.beacon.network import STAKE, Network
 from tests.node.rpc.fake import Client
+
+EPOCHS = 100
 
 
 @pytest.fixture
@@ -48,24 +49,27 @@ async def test_opening_balances_of_an_epoch_equal_the_closing_balances_of_the_pr
     assert await client.result("beacon_getEconomy", "0x9") is None
 
 
-async def test_long_history_is_complete_and_lets_other_tasks_run(client, monkeypatch):
-    accounts = client.node.beacon.state.economy.accounts
-    monkeypatch.setattr(economy, "_past", lambda *_: [replace(accounts, epoch=epoch) for epoch in range(3 * ITEMS_PER_TURN + 1)])
-    serving = DECLARED["beacon_getEconomyHistory"].method.handler(SimpleNamespace(backend=client.node), [None, None])
-    turns = 0
+@pytest.mark.parametrize(("method", "arguments"), [("beacon_getEconomyHistory", []), ("beacon_getValidatorRewards", ["0x0"])])
+async def test_concurrent_long_histories_are_charged_by_epoch_and_read_in_short_turns(client, method, arguments):
+    state, reads, charged, bursts = client.node.beacon.state, [], [], []
+    last = state.economy.last_accounts
+    client.node.beacon.state = replace(state, economy=replace(state.economy, accounts=replace(last, epoch=EPOCHS)))
+    client.node.beacon.accounts = lambda epoch: reads.append(epoch) or replace(last, epoch=epoch)
 
-    async def count_turns():
-        nonlocal turns
-        while True:
-            turns += 1
-            await trio.lowlevel.checkpoint()
+    async def read():
+        CHARGE.set(charged.append)
+        history = await DECLARED[method].method.handler(SimpleNamespace(backend=client.node), [*arguments, None, hex(EPOCHS)])
+        assert [int(each["epoch"], 16) for each in history] == list(range(EPOCHS))
 
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(count_turns)
-        history = await serving
-        nursery.cancel_scope.cancel()
-    assert [int(each["epoch"], 16) for each in history] == list(range(3 * ITEMS_PER_TURN + 1))
-    assert turns >= 5, "both building and converting the records must yield"
+        for _ in range(8):
+            nursery.start_soon(read)
+        while nursery.child_tasks:
+            before = len(reads)
+            await trio.lowlevel.checkpoint()
+            bursts.append(len(reads) - before)
+    assert charged == [EPOCHS] * 8
+    assert max(bursts) < EPOCHS // 3
 
 
 async def test_validator_rewards_add_up_to_the_totals_reported_for_the_epoch(client):
