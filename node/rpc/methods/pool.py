@@ -35,7 +35,7 @@ async def _by_sender(senders: Mapping[bytes, _Waiting], show: Show) -> dict[str,
     shown: dict[str, dict[str, object]] = {}
     count = 0
     for sender, waiting in senders.items():
-        by_nonce = shown[data(sender)] = {}
+        by_nonce = shown.setdefault(data(sender), {})
         for nonce, pooled in waiting.items():
             by_nonce[str(nonce)] = show(pooled)
             count += 1

@@ -45,7 +45,8 @@ class ReportedLogs:
         """Record logs that a reader has reported."""
         history = self._histories.get(reader)
         if history is None:
-            history = self._histories[reader] = _History()
+            history = _History()
+            self._histories[reader] = history
         for log in logs:
             history.logs.append(log)
             history.size += _size_of(log)

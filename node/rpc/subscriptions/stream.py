@@ -119,7 +119,9 @@ class ShardStream:
         if is_reset:
             self._undo(0)
             self._unchecked_height = None
-            self._blocks.height = self._messages.height = self._messages_due = head.number
+            self._blocks.height = head.number
+            self._messages.height = head.number
+            self._messages_due = head.number
             if self.filters is not None:
                 self.filters.restart(head.number)
             return
