@@ -103,6 +103,7 @@ class CrossShardEvents:
 
     def on_gap(self, shard: int) -> None:
         """Disconnect the subscribers that may want a message of a block of `shard` that cannot be reported."""
+        self._observe.limit_hit("heads_behind_max")
         for subscription in self.receipts:
             ends = (subscription.criteria.source, subscription.criteria.destination)
             if shard in ends or None in ends:

@@ -98,6 +98,7 @@ class ShardStream:
         return has_other_readers and not self.source.is_permanent
 
     def _on_gap(self) -> None:
+        self._observe.limit_hit("heads_behind_max")
         for subscription in (*self.heads, *self.logs):
             subscription.close_for_gap()
 

@@ -145,6 +145,7 @@ async def test_subscriber_is_disconnected_at_a_block_that_every_node_has_pruned(
         mover.hear(peer.block())
         await socket.more()
         assert (socket.code, socket.messages) == (1013, [])
+        assert set(it.observer.limits) == {"heads_behind_max"}
 
 
 async def test_log_request_fails_on_a_peer_that_lacks_the_block(peer, mover):
