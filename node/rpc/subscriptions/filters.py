@@ -115,12 +115,6 @@ class Filters:
         self._expire()
         return any(not existing.is_pool for existing in self._filters.values())
 
-    def restart(self, height: int) -> None:
-        """Continue block and log filters after block `height` of a chain that was reset."""
-        for existing in self._filters.values():
-            if not existing.is_pool:
-                existing.next = height + 1
-
     def rewind(self, height: int) -> None:
         """Rewind block and log filters after the blocks above `height` were undone."""
         first = height + 1

@@ -45,8 +45,6 @@ class PolledFilters(Protocol):
 
     def rewind(self, height: int) -> None: ...
 
-    def restart(self, height: int) -> None: ...
-
 
 class ShardStream:
     """Sends notifications to the subscribers of one shard.
@@ -118,16 +116,16 @@ class ShardStream:
         self._newest = HeadMoved(self.source.number, head.number, head.hash, b"")
         self._local_height = None
         if is_reset:
-            self._undo(0)
+            # A new fork can start at any height, so no earlier block counts, whatever its number.
+            self._hashes.undo(0)
+            self.reported.undo(0)
+            self._cross_shard.on_rollback(self.source.number, 0)
             self._unchecked_height = None
             self._blocks.height = head.number
             self._messages.height = head.number
             self._messages_due = head.number
-            if self.filters is not None:
-                self.filters.restart(head.number)
-            return
-        # A snapshot survives a rollback of its blocks, so reverting to it can switch to another branch.
-        if self._unchecked_height is not None or self._hashes.get(head.number) != head.hash:
+        elif self._unchecked_height is not None or self._hashes.get(head.number) != head.hash:
+            # A snapshot survives a rollback of its blocks, so reverting to it can switch to another branch.
             self._unchecked_height = head.number
         self._undo(head.number)
 
