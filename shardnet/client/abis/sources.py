@@ -1,8 +1,7 @@
-"""Maps a position in a contract's deployed code to a line of its source, with the source maps of forge, Hardhat and solc."""
+"""Loads a contract's source map and sources from the builds of forge, Hardhat and solc."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -10,45 +9,12 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from primitives.support.json_files import UNUSABLE, parse_json
-from primitives.support.texts import printable
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import read_bounded
+from shardnet.client.abis.source_maps import Files, SourceMap
 
 MAPS_CACHED_MAX = 32
-_PUSH1 = 0x60
-_PUSH32 = 0x7F
 Json = dict[str, Any]
-Files = dict[int, tuple[str, bytes]]
-"""The name and content of each usable source, by the compiler's index."""
-
-
-class SourceMap:
-    """Maps a contract's instructions to their locations in the source files."""
-
-    def __init__(self, code: bytes, entries: str, files: Files) -> None:
-        """Decode a source map in solc's compressed format."""
-        self._files = files
-        self._places: dict[int, tuple[int, int]] = {}
-        pc = 0
-        offset = 0
-        index = -1
-        for entry in entries.split(";"):
-            # An entry starts with OFFSET:LENGTH:FILE. An empty or missing field repeats that of the entry before.
-            fields = [*entry.split(":"), "", ""]
-            offset = int(fields[0] or offset)
-            index = int(fields[2] or index)
-            self._places[pc] = index, offset
-            pc += 1 + (code[pc] - _PUSH1 + 1 if pc < len(code) and _PUSH1 <= code[pc] <= _PUSH32 else 0)
-
-    def first_line(self, positions: Iterable[int]) -> str | None:
-        """Return `FILE:LINE` for the first of these program counters that maps to source code, or None."""
-        for pc in positions:
-            index, offset = self._places.get(pc, (-1, 0))
-            if index in self._files:
-                name, content = self._files[index]
-                line = content.count(b"\n", 0, offset) + 1
-                return f"{printable(name)}:{line}"
-        return None
 
 
 @lru_cache(MAPS_CACHED_MAX)
@@ -59,8 +25,8 @@ def source_map(contract: Contract) -> SourceMap | None:
     try:
         document = _read(path := path.absolute())
         if "id" in document and "deployedBytecode" in document:
-            return SourceMap(contract.runtime_code, *_of_forge(contract, path, document))
-        return SourceMap(contract.runtime_code, *_of_solc(contract, path, build_of(path, document)))
+            return SourceMap(contract, *_of_forge(contract, path, document))
+        return SourceMap(contract, *_of_solc(contract, path, build_of(path, document)))
     except (UserError, *UNUSABLE, StopIteration):
         return None
 

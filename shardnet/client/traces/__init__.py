@@ -2,7 +2,8 @@
 
 `mined.trace` takes a transaction hash or message id, gets the transaction and its messages from shard_getOutcome, and adds their calls
 and the `totals`. `simulated.simulation_tree` builds the same kind of tree from the result of shard_simulateTransaction. Both use
-`calls.CallDecoder`, which identifies contracts and decodes call frames and logs with the project's ABIs.
+`calls.CallDecoder`, which identifies contracts and decodes call frames and logs with the project's ABIs. `names` tells contracts
+of the same name apart, and `places` and `blame` find the source lines of reverts.
 `waiting` waits until a tree is complete, and `rejected` builds the tree of a transaction that failed its gas estimate.
 
 Each `tree.Node` has one line of text, and fields for JSON output. A message is a child of the Outbox call that sent it.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from primitives.evm.proxies import PROXY_DEPTH_MAX
@@ -16,8 +16,9 @@ from shardnet.client.abis.values import shortened
 from shardnet.client.calls import REVERTED, error_of
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import BatchClient, ShardClient
+from shardnet.client.traces.names import Names
 from shardnet.client.traces.outcomes import decode_outcome, outcome_in
-from shardnet.client.traces.places import origin_of, revert_line
+from shardnet.client.traces.places import add_lines, lines_text, revert_path
 from shardnet.client.traces.tree import Json, Node, abbreviated, remark
 
 APP_FAILED = "0x28515de4"
@@ -47,22 +48,33 @@ class Delivered:
     frame: Json
 
 
+@dataclass(frozen=True, slots=True)
+class Shared:
+    """The state that all decoders of one tree share."""
+
+    delivered: dict[str, Delivered] = field(default_factory=dict)
+    """The tree's cross-shard calls by id."""
+    names: Names = field(default_factory=Names)
+
+
 class CallDecoder:
     """Decodes the calls and logs in the trace of one transaction or delivered message. It recognizes contracts by their code."""
 
-    def __init__(self, client: BatchClient, abis: Abis, shard: int, block: str, delivered: dict[str, Delivered]) -> None:
-        """Create a decoder. `delivered` has the tree's cross-shard calls by id. All decoders of a tree share it."""
+    def __init__(self, client: BatchClient, abis: Abis, shard: int, block: str, shared: Shared) -> None:
         self._abis = abis
-        self._delivered = delivered
+        self._delivered = shared.delivered
+        self._names = shared.names
         self._finder = ContractFinder(ShardClient(client, shard), abis, block)
 
-    def add_revert_line(self, frame: Json, trace: Callable[[Json], Any]) -> None:
-        """Store the source line where a revert began in that call's frame, if known. `trace(options)` reruns the call with a tracer."""
-        if line := revert_line(frame, self._finder.contract, trace):
-            origin_of(frame)[0]["line"] = line
+    def add_revert_lines(self, frame: Json, trace: Callable[[Json], Any]) -> None:
+        """Store the source lines of each reverted call in its frame, if known. `trace(options)` reruns the call with a tracer."""
+        add_lines(frame, self._finder.contract, trace)
 
     def call(self, frame: Json, details: str = "") -> Node:
         """Convert one `callTracer` frame to a call tree node without children. `details` is extra text to display."""
+        return self._names.add(lambda: self._call(frame, details))
+
+    def _call(self, frame: Json, details: str) -> Node:
         kind = frame["type"]
         to = frame.get("to")
         error = frame.get("error")
@@ -85,7 +97,7 @@ class CallDecoder:
             function = self._abis.call(data, owners)
             result = None if error else self._abis.result(data, output, owners)
             name = self._callee(to, record, function, data)
-        if error and (origin := origin_of(frame)[0]) is not frame:
+        if error and (origin := revert_path(frame)[-1]) is not frame:
             owners = [*self._owners(origin), *owners]
         coins = f"{{value: {show_coins(value)}}}" if value and kind != "DELEGATECALL" else ""
         outcome, arguments = self._arguments(function) if function else (None, _size(data[4:]))
@@ -93,7 +105,7 @@ class CallDecoder:
         has_no_code = frame["noCode"] if "noCode" in frame else bool(data) and not kind.startswith("CREATE") and self._lacks_code(to)
         if error:
             text += f" ✗ {describe_failure(self._abis, error_of(frame) or error, _unwrapped(output) if standard else output, owners)}"
-            text += f" at {frame['line']}" if "line" in frame else ""
+            text += lines_text(frame.get("lines", []))
         elif has_no_code:
             text += " ! no code at this address, so nothing ran"
         elif kind.startswith("CREATE"):
@@ -125,10 +137,15 @@ class CallDecoder:
         fields |= {"outcome": outcome.to_json()} if outcome else {}
         fields |= {"adapter": standard} if standard else {}
         fields |= {"adapter_part": True} if contract in adapter_parts() else {}
-        return Node(text, fields | ({"line": frame["line"]} if "line" in frame else {}))
+        if lines := frame.get("lines"):
+            fields |= {"line": lines[0], "called_from": lines[1:]}
+        return Node(text, fields)
 
     def event(self, log: Json, frame: Json | None = None) -> Node:
         """Return the call tree node for a log. `frame` is the call frame that emitted the log, if known."""
+        return self._names.add(lambda: self._event(log, frame))
+
+    def _event(self, log: Json, frame: Json | None) -> Node:
         contract = self._finder.contract(log["address"])
         topics = log["topics"]
         emitter = frame["to"] if frame and frame["type"] in ("DELEGATECALL", "CALLCODE") else None
@@ -185,7 +202,7 @@ class CallDecoder:
 
     def _name(self, address: str | None) -> str:
         contract = self._finder.contract(address)
-        return contract.name if contract else abbreviated(address or "")
+        return self._names.label(contract.name, address) if contract and address else abbreviated(address or "")
 
     def _lacks_code(self, address: str | None) -> bool:
         return address is not None and not self._finder.contract(address) and self._finder.code(address) == b""

@@ -18,6 +18,7 @@ from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sent.guard import handling
 from shardnet.client.traces.job_reader import Carrier, JobKey, JobReader, is_lost
+from shardnet.client.traces.names import Names
 from shardnet.client.traces.tree import Json, Node, abbreviated, remark
 
 JOBS_MAX = 1_024
@@ -37,10 +38,11 @@ def retry_advice(reader: JobReader, place: CommandTarget, key: JobKey, state: st
 class JobNodes:
     """Collects the jobs of one tree while it is built. `attach` then adds their nodes, so that all messages keep their places."""
 
-    def __init__(self, reader: JobReader, place: CommandTarget, later: Callable[[int, str, int], Node]) -> None:
+    def __init__(self, reader: JobReader, place: CommandTarget, names: Names, later: Callable[[int, str, int], Node]) -> None:
         """`later(shard, hash, depth)` returns the node of a later attempt. It may note further jobs."""
         self._reader = reader
         self._place = place
+        self._names = names
         self._later = later
         self._due: deque[tuple[Node, JobKey, Callable[[], Node | None]]] = deque()
         self._queued: set[JobKey] = set()
@@ -87,9 +89,14 @@ class JobNodes:
         failure = next((each.failure for each in reversed(attempts) if each.failure is not None), None)
         reason = None if not job.failures else UNKNOWN_REASON if failure is None else describe_revert(rpc, self._reader.abis, job, failure)
         app = self._reader.finder(key.shard).contract(job.app)
-        text = f"job {job.id} ({app.name if app else abbreviated(job.app)}.{function_of(job)}) {_state_text(job, reason)}"
         details = {"app": job.app, "function": function_of(job), "gas_limit": job.gas, "failures": job.failures}
-        node = Node(text, job_fields(key, job.state, reason) | details)
+
+        def build() -> Node:
+            name = self._names.label(app.name, job.app) if app else abbreviated(job.app)
+            text = f"job {job.id} ({name}.{function_of(job)}) {_state_text(job, reason)}"
+            return Node(text, job_fields(key, job.state, reason) | details)
+
+        node = self._names.add(build)
         if not is_queued and (origin := self._origin(key, job)):
             node.children.append(remark(f"it was queued by {origin}: trace that hash for the earlier part"))
         hashes = list(dict.fromkeys(each.transaction for each in attempts))

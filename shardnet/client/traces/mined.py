@@ -19,7 +19,7 @@ from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sent.guard import handling
-from shardnet.client.traces.calls import CallDecoder, Delivered
+from shardnet.client.traces.calls import CallDecoder, Delivered, Shared
 from shardnet.client.traces.totals import totals_of
 from shardnet.client.traces.tree import OUTBOX, Json, Node, held_advice, message_node, remark
 
@@ -36,6 +36,7 @@ def trace(client: Client, abis: Abis, name: str) -> Node:
     collector = _Collector(client, abis)
     tree = collector.root(name)
     collector.jobs.attach()
+    collector.shared.names.finish()
     return tree
 
 
@@ -58,13 +59,13 @@ class _Collector:
         from shardnet.client.traces.job_nodes import JobNodes
         from shardnet.client.traces.job_reader import JobReader
 
-        self.jobs = JobNodes(JobReader(client, abis), client.place, self._later)
+        self.shared = Shared()
+        self.jobs = JobNodes(JobReader(client, abis), client.place, self.shared.names, self._later)
         self._client = client
         self._abis = abis
         self._shard_count = get_shard_count(client)
         self._known = KnownMessages(client)
         self._followed: set[str] = set()
-        self._delivered: dict[str, Delivered] = {}
         self._executed: set[str] = set()
         """The transactions and deliveries whose calls are in the tree."""
         self._lines = 0
@@ -191,7 +192,7 @@ class _Collector:
             return [remark("its block is not available yet: try again in a moment")]
         self._executed.add(name)
         self.jobs.note_receipt(parent, shard, receipt, depth)
-        decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"], self._delivered)
+        decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"], self.shared)
         try:
             with handling(CallRefused):
                 frame = rpc.call("debug_traceTransaction", name, TRACER)
@@ -203,8 +204,8 @@ class _Collector:
             frame["error"] = delivery.error
         if delivery is not None and delivery.found_no_code:
             frame["noCode"] = True
-        self._delivered[name] = Delivered(decoder, frame)
-        decoder.add_revert_line(frame, partial(rpc.call, "debug_traceTransaction", name))
+        self.shared.delivered[name] = Delivered(decoder, frame)
+        decoder.add_revert_lines(frame, partial(rpc.call, "debug_traceTransaction", name))
         nodes = [self._frame(decoder, frame, depth), *remarks]
         # The protocol adds the logs of a failed callback and of a refund or result.
         added = receipt["logs"] if frame.get("error") else [log for log in receipt["logs"] if sent_id(log)]

@@ -10,7 +10,7 @@ from shardnet.client.calls import CALL_TRACER
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sent.guard import handling
-from shardnet.client.traces.calls import CallDecoder
+from shardnet.client.traces.calls import CallDecoder, Shared
 from shardnet.client.traces.mined import DEPTH_MAX, LINES_MAX
 from shardnet.client.traces.tree import Json, Node, remark
 
@@ -26,8 +26,9 @@ def rejected_tree(client: Client, abis: Abis, shard: int, call: Json) -> Node:
     except CallRefused as error:
         root.children.append(remark(f"no calls: {error.message}"))
         return root
-    decoder = CallDecoder(client, abis, shard, "pending", {})
-    decoder.add_revert_line(top, trace)
+    shared = Shared()
+    decoder = CallDecoder(client, abis, shard, "pending", shared)
+    decoder.add_revert_lines(top, trace)
     lines = count()
 
     def node_of(frame: Json, depth: int) -> Node:
@@ -40,4 +41,5 @@ def rejected_tree(client: Client, abis: Abis, shard: int, call: Json) -> Node:
         return node
 
     root.children.append(node_of(top, 1))
+    shared.names.finish()
     return root

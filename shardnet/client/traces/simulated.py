@@ -7,7 +7,7 @@ from primitives.api.message_simulation import SimulatedExecution, SimulatedMessa
 from shardnet.client.abis import Abis
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import BatchClient
-from shardnet.client.traces.calls import CallDecoder, Delivered, from_hex
+from shardnet.client.traces.calls import CallDecoder, Delivered, Shared, from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json, Node, message_node, remark
 
@@ -27,8 +27,8 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
     jobs = SimulatedJobs(client, abis)
     root = Node(f"transaction of {call['from']} on shard {shard}", fields)
     frame = {"from": call["from"], "to": call["to"], "input": call["data"], "value": call["value"]}
-    delivered: dict[str, Delivered] = {}
-    root.children.append(_step(CallDecoder(client, abis, shard, "latest", delivered), frame, result.transaction, None))
+    shared = Shared()
+    root.children.append(_step(CallDecoder(client, abis, shard, "latest", shared), frame, result.transaction, None))
     jobs.note_logs(root, shard, result.transaction.logs)
     nodes: dict[str | None, Node] = {None: root}
     for message in result.messages:
@@ -42,11 +42,12 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
         if message.skipped:
             node.children.append(remark(f"not simulated: {_SKIPPED.get(message.skipped, message.skipped)}"))
         elif message.delivery is not None and node.fields["kind"] in ("call", "result"):
-            decoder = CallDecoder(client, abis, node.fields["destination"], "latest", delivered)
+            decoder = CallDecoder(client, abis, node.fields["destination"], "latest", shared)
             frame = _frame(message)
-            delivered[message.id] = Delivered(decoder, frame)
+            shared.delivered[message.id] = Delivered(decoder, frame)
             node.children.append(_step(decoder, frame, message.delivery, node.fields["gas_limit"]))
     jobs.attach()
+    shared.names.finish()
     if not result.complete:
         root.children.append(remark("the simulation is incomplete, so later messages may fail or need more gas"))
     return root

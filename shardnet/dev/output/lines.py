@@ -20,6 +20,7 @@ from shardnet.client.advice import error_advice
 from shardnet.client.calls import INNER_OUT_OF_GAS
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.traces.outcomes import decode_outcome, outcome_in, with_outcome
+from shardnet.client.traces.places import lines_text
 from shardnet.dev.output.records import Record
 
 ADDRESSES_CACHED_MAX = 1024
@@ -90,7 +91,7 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
         yield "warning: the called address has no code on this shard, so nothing ran"
     if record.error:
         cause = INNER_OUT_OF_GAS if record.is_inner_out_of_gas else record.error
-        place = record.revert_line and f" at {record.revert_line}"
+        place = lines_text(record.revert_lines)
         yield f"failed: {': '.join(filter(None, (cause, abis.reason(record.revert_data, owners))))}{place}"
         if record.revert_data[:4] in _CONGESTION_ERRORS and (error := abis.error(record.revert_data, owners)) is not None:
             yield from filter(None, [error_advice(error.to_json())])

@@ -21,7 +21,7 @@ from shardnet.client.abis.sources import source_map
 from shardnet.client.calls import CALL_TRACER, REVERTED
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client, ShardClient
-from shardnet.client.traces.places import revert_line
+from shardnet.client.traces.places import add_lines, revert_path
 from shardnet.dev.output.lines import format_record
 from shardnet.dev.output.records import RECORD_BYTES, Record
 
@@ -164,13 +164,13 @@ class PrintedLog(logging.Handler):
 
 
 def add_revert_lines(records: list[Record], abis: Abis, url: str) -> None:
-    """Set `revert_line` (the Solidity source line) in each reverted record that has a source map. `url` is the node to trace with."""
+    """Set `revert_lines` in each reverted record that has a source map. `url` is the node to trace with."""
     deadline = time.monotonic() + BATCH_SECONDS_MAX
     for record in records:
         if record.error == REVERTED and time.monotonic() < deadline and _may_have_source(record, abis):
             try:
                 with closing(Client(url, REQUEST_TIMEOUT_SECONDS)) as client:
-                    record.revert_line = _line(record, abis, ShardClient(client, record.shard))
+                    record.revert_lines = _lines(record, abis, ShardClient(client, record.shard))
             except UserError:  # A revert to a snapshot has removed the block, or the network is stopping.
                 continue
 
@@ -183,7 +183,7 @@ def _may_have_source(record: Record, abis: Abis) -> bool:
     return bool(abis.contracts) and may_be_proxy(record.implementation_code or record.code)
 
 
-def _line(record: Record, abis: Abis, rpc: ShardClient) -> str:
+def _lines(record: Record, abis: Abis, rpc: ShardClient) -> list[str]:
     def trace(options: dict[str, Any]) -> Any:
         if record.block is not None:
             return rpc.call("debug_traceTransaction", "0x" + record.hash.hex(), options)
@@ -195,6 +195,7 @@ def _line(record: Record, abis: Abis, rpc: ShardClient) -> str:
 
     frame = trace(CALL_TRACER)
     # The state may have changed since a client's call, which may then fail differently.
-    if (frame.get("output") or "0x") != "0x" + record.revert_data.hex():
-        return ""
-    return revert_line(frame, ContractFinder(rpc, abis, "latest" if record.block is None else hex(record.block)).contract, trace) or ""
+    if frame.get("error") != REVERTED or (frame.get("output") or "0x") != "0x" + record.revert_data.hex():
+        return []
+    add_lines(frame, ContractFinder(rpc, abis, "latest" if record.block is None else hex(record.block)).contract, trace)
+    return [line for each in reversed(revert_path(frame)) for line in each.get("lines", ())]

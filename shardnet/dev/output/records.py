@@ -55,8 +55,8 @@ class Record:
     """Whether the execution reverted without data because an inner call ran out of gas."""
     advice: str = ""
     """The remedy for the failure, if one is known."""
-    revert_line: str = ""
-    """`FILE:LINE` of the revert, if it is known."""
+    revert_lines: list[str] = field(default_factory=list)
+    """`FILE:LINE` of the revert and of the calls that led to it, as far as they are known."""
     created: list[tuple[bytes, bytes]] = field(default_factory=list)
     """(Address, runtime code) of each created contract."""
     jobs: list[JobLog] = field(default_factory=list)

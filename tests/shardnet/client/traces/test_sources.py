@@ -39,10 +39,11 @@ def project(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def revert_lines(path: Path) -> set[str | None]:
+def revert_lines(path: Path) -> set[str]:
     top = next(contract for contract in read_file(path) if contract.name == "Top")
     lines = source_map(top)
-    return set() if lines is None else {lines.first_line([pc]) for pc, byte in enumerate(top.runtime_code) if byte == 0xFD}
+    statements = [] if lines is None else [each.statement for each in lines.instructions.values() if each.opcode == 0xFD]
+    return {f"{each.file}:{each.line}" for each in statements if each}
 
 
 def staleness(path: Path) -> Staleness | None:
