@@ -40,7 +40,7 @@ def list_(data_dir: Path, rpc: str | None, node_key: Path | None, as_json: bool,
     pools = _connect(data_dir, rpc, node_key, selection)
     found, is_complete = pools.list(selection)
     if as_json:
-        print_json({"transactions": found, "complete": is_complete, "failures": pools.failures})
+        print_json({"transactions": found, "complete": is_complete and not pools.failures, "failures": pools.failures})
     else:
         for each in found:
             facts = f"from {each['from']}  nonce {each['nonce']}  to {each['to'] or 'a new contract'}  gas {each['gas']:,}"

@@ -1,5 +1,6 @@
 """The commands that watch a network survive a program that responds with other results than a node's."""
 
+import json
 from contextlib import closing
 
 import pytest
@@ -11,6 +12,7 @@ from shardnet.cluster.pools import Pools
 from shardnet.cluster.status import StatusPoller, fetch_status_at
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.versions import fetch_versions
+from tests.shardnet.cli.test_commands import run
 
 URL = "http://node.invalid"
 
@@ -42,3 +44,10 @@ def test_pool_list_counts_the_node_as_failed(monkeypatch):
         pools.add_node(URL, None)
         assert pools.list({}) == ([], True)
     assert "invalid result for operator_listTransactions" in pools.failures[URL]
+
+
+def test_pool_list_is_not_complete_if_a_node_has_failed(monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr("shardnet.cluster.pools.operator_secret", lambda _: "secret")
+    assert run("pool", "list", "--json", "--rpc", URL, "--node-key", tmp_path / "node.key") == 1
+    printed = json.loads(capsys.readouterr().out.splitlines()[0])
+    assert (printed["complete"], list(printed["failures"])) == (False, [URL])
