@@ -147,7 +147,7 @@ def send(
     if call is not None and finds_gas:
         call = replace(call, gas=int(get_parameters(client).receipt_gas_max))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
-    decodes_example = not as_json and (trace or dry_run or is_by_name(words))
+    decodes_example = not as_json if trace or dry_run else is_by_name(words)
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
     if not allow_loss:
         request = checked_request(client, request, output_abis)

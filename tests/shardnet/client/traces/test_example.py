@@ -50,7 +50,7 @@ def test_mistakes_in_a_call_by_name_are_explained(command: Command) -> None:
 
 
 @pytest.mark.parametrize("words", [("call",), SEND])
-def test_errors_are_decoded_only_in_the_text_of_a_call_by_name(command: Command, words: tuple[object, ...]) -> None:
+def test_errors_are_decoded_only_for_a_call_by_name(command: Command, words: tuple[object, ...]) -> None:
     def error(function: str, *options: object) -> str:
         return command(*words, SHOP, function, 0, 1, *options, code=1)[1]
 
@@ -58,7 +58,7 @@ def test_errors_are_decoded_only_in_the_text_of_a_call_by_name(command: Command,
     assert error("sell") == error("sell", "--abi", TICKETS_FILE)
     assert not undecoded.search(error("sell"))
     assert undecoded.search(error("sell(address,uint256)"))
-    assert undecoded.search(error("sell", "--json"))
+    assert bool(undecoded.search(error("sell", "--json"))) == (words != SEND)
 
 
 def test_signatures_and_json_trees_do_not_use_the_shop(network: Network, command: Command) -> None:
