@@ -87,21 +87,21 @@ class SourceMap:
         """Return the statements that a call with this function selector may run."""
         statements = [statement for file in self._files.values() for statement in file]
         bases: dict[str, set[str]] = defaultdict(set)
+        for each in statements:
+            if each.keyword in ("abstract", "contract"):
+                bases[each.contract].update(each.words)
+        contracts = mentioned(["", self._contract.name, *(each.contract for each in self._roles if each)], bases)
+        statements = [each for each in statements if each.contract in contracts]
         calls: dict[str, set[str]] = defaultdict(set)
         for each in statements:
-            if each.function:
+            if each.function or "as" in each.words:  # An operator or an import runs a function under another name.
                 calls[each.function].update(each.words)
-            elif each.keyword in ("abstract", "contract"):
-                bases[each.contract].update(each.words)
-            elif not each.contract and "as" in each.words:  # An operator or an import runs a function under another name.
-                calls[""].update(each.words)
-        contracts = mentioned(["", self._contract.name, *(each.contract for each in self._roles if each)], bases)
         names = [entry["name"] for entry in self._contract.entries.get(("function", selector), [])]
         if not names and any(entry["type"] in ("fallback", "receive") for entry in self._contract.abi):
             names = ["fallback", "receive", "function"]
         # A library's ABI lacks the functions that take storage.
         functions = mentioned(["", *(names or calls)], calls)
-        return [each for each in statements if each.function and each.function in functions and each.contract in contracts]
+        return [each for each in statements if each.function and each.function in functions]
 
     def owners(self, instruction: Instruction, reachable: list[Statement]) -> list[Statement]:
         """Return the reachable statements for which an instruction may run.

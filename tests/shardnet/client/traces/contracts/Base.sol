@@ -38,3 +38,15 @@ abstract contract Base {
         total = x;
     }
 }
+
+// Its functions are not part of Failing, so they must not cast doubt on Failing's lines.
+contract Unrelated is Base {
+    function deposit(uint256 x) external pure {
+        require(x > 100, "too small");
+        unused(x);
+    }
+}
+
+function unused(uint256 x) pure {
+    require(x > 100, "too small");
+}
