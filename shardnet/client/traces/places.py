@@ -8,6 +8,7 @@ from typing import Any
 
 from primitives.errors import UserError
 from shardnet.client.abis import Contract
+from shardnet.client.abis.source_maps import SourceMap
 from shardnet.client.abis.sources import source_map
 from shardnet.client.calls import REVERTED
 from shardnet.client.sent.guard import handling
@@ -45,7 +46,7 @@ def lines_text(lines: list[str]) -> str:
 
 def add_lines(top: Json, contract_at: Callable[[str | None], Contract | None], trace: Callable[[Json], Any]) -> None:
     """Set "lines" in each reverted frame of a call whose source is known. `trace(options)` reruns the call with a tracer."""
-    sources = {}
+    sources: dict[int, SourceMap] = {}
     for frame in _frames(top):
         if len(sources) < FRAMES_MAX and frame.get("error") == REVERTED and not frame["type"].startswith("CREATE"):
             contract = contract_at(frame.get("to"))
