@@ -120,6 +120,8 @@ async function show() {
   document.title = `${built.title} · shardnet`;
   main.replaceChildren(built.element);
   main.removeAttribute("aria-busy");
+  // The user may have gone on to the search field while the view was loading.
+  if ([main, document.body].includes(document.activeElement)) built.firstField?.focus({ preventScroll: true });
 }
 
 function showWaiting() {
