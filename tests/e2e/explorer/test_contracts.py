@@ -171,8 +171,9 @@ def test_a_double_click_or_a_held_key_sends_once_and_a_lost_response_warns(page:
     page.send("Input.dispatchKeyEvent", type="keyDown", key="Enter", windowsVirtualKeyCode=13, text="\r", autoRepeat=True)
     assert page.evaluate("submits") == 0
     page.evaluate(f"{LOSE_CALLS}(['eth_sendTransaction'])")
+    page.fill(f"{form('add')} input", "2")
     page.press("Enter", 13, "\r")
-    wait_result(page, "add", "check the account's transactions before you send again")
+    wait_result(page, "add", "Check the list below before you send again")
     assert balances(dev, ledger) == [COIN, 0]
 
 

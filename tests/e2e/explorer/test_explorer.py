@@ -11,6 +11,7 @@ from tests.e2e.accounts import known_account, new_account
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE, LOG, init_code
 from tests.e2e.explorer.sending import CHAIN_IDS, OUTBOX, send
+from tests.e2e.explorer.wallet.form import wait_grant
 from tests.e2e.harness import SHARDS, NodeCluster, balance, is_free, lines_of, wait_for
 from tests.e2e.joining.guest import joining
 
@@ -168,7 +169,7 @@ def test_faucet_page_validates_the_address_and_funds_the_chosen_shard(page: Page
     page.fill("#faucet-address", f" {receiver} ")
     page.click("label", "Shard 1")
     page.click("button", "Request 100 coins")
-    page.wait_text("100 coins on", "in block")
+    wait_grant(page, receiver)
     assert balance(cluster.client(0, 1), receiver) == 100 * COIN
     assert balance(cluster.client(0, 0), receiver) == 0
 
@@ -356,7 +357,7 @@ def test_explorer_shows_an_unhosted_shard_through_peers(page: Page, cluster: Nod
         page.fill("#faucet-address", receiver)
         page.click(".faucet label", "Shard 1")
         page.click("button", "Request 100 coins")
-        page.wait_text("100 coins on", "in block")
+        wait_grant(page, receiver)
         assert balance(cluster.client(0, 1), receiver) == 101 * COIN
         page.open("about:blank")
         page.wait("location.href === 'about:blank'")
@@ -384,5 +385,5 @@ def test_addresses_and_hashes_need_no_prefix(page: Page, cluster: NodeCluster, h
     page.open(f"{home}#/faucet")
     page.fill("#faucet-address", address[2:])
     page.click("button", "Request 100 coins")
-    page.wait_text("100 coins on", "in block")
+    wait_grant(page, address)
     assert balance(cluster.client(0, 0), address) == 100 * COIN + 1

@@ -10,6 +10,7 @@ from node.rpc.grants.access import CHECK_BALANCE
 from primitives.dev_accounts import COIN
 from tests.e2e.accounts import new_account
 from tests.e2e.explorer.browser import Page
+from tests.e2e.explorer.wallet.form import LATER
 from tests.e2e.harness import NodeCluster, balance, lines_of, wait_for
 from tests.shardnet.dev.output.support import running_dev
 
@@ -45,11 +46,12 @@ def test_explorer_shows_no_coins_for_a_failed_or_refused_grant(clean_page: Page,
         page.open(f"{dev.description['url']}/explorer/#/faucet")
         page.fill("#faucet-address", receiver)
         page.click("button", "Request 100 coins")
-        page.wait_text("100 coins on", "pending")
+        page.wait_text("100 coins on", "Pending")
         dev.shards[0].call("anvil_setCode", receiver, "0x5f5ffd")
         dev.shards[0].call("evm_mine")
         page.wait_text("No coins on", "failed in block")
         assert "100 coins on" not in page.text()
+        page.evaluate(LATER)
         page.click("button", "Request 100 coins")
         page.wait_text("The faucet sent nothing", "execution reverted")
         page.open("about:blank")

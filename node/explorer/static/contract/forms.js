@@ -1,21 +1,25 @@
 // The form of one function of a contract: its fields, and the result of a read or a transaction.
 
 import { h, ignoreRepeat, slot } from "../lib/dom.js";
-import { fateLabel, fateOf, isOvertaken } from "../lib/fate.js";
 import { count, counted, short, sizeOf, visible } from "../lib/format.js";
-import { outcomeOf, outcomePills } from "../lib/outcome.js";
-import { addressLink, pill, transactionLink } from "../lib/parts.js";
+import { addressLink, pill } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
 import { CallRefused } from "../lib/rpc.js";
 import { abiName } from "../lib/signatures.js";
 import { decodeValues, typeOf } from "../lib/values.js";
 import { callCommand, commandBox } from "../wallet/commands.js";
-import { NotSent, sentenceOf } from "../wallet/senders.js";
+import { hex } from "../wallet/gas.js";
+import { sentenceOf } from "../wallet/senders.js";
+import { Repeated } from "../wallet/sent.js";
+import { repeatNotice } from "../wallet/sent_list.js";
 import { BadInput, encodeArgument, exampleOf, joined, weiOf } from "./arguments.js";
 import { withDraft, withFolding } from "./drafts.js";
+import { WouldFail, write, writtenList } from "./writing.js";
 
 const REVERTED = 3;
 const ELEMENTS_SHOWN_MAX = 1000, DIGITS_SHOWN_MAX = 2000;
+const SUMMARY_CHARACTERS_MAX = 120;
+const NO_SENDER = "Nothing was sent. Install a browser wallet and reload this page, or send from a terminal.";
 
 export const isRead = ({ mutability }) => mutability === "view" || mutability === "pure";
 
@@ -56,7 +60,7 @@ function field(draftKey, name, kind, placeholder, parse) {
       throw new BadInput(`${name}: ${error.message}`);
     }
   };
-  return { read, element: h("label", null, h("span", null, h("span", { class: "symbol" }, name), " ", h("small", { class: "mono" }, kind)), input) };
+  return { read, input, element: h("label", null, h("span", null, h("span", { class: "symbol" }, name), " ", h("small", { class: "mono" }, kind)), input) };
 }
 
 async function read({ app, shard, owners }, entry, call) {
@@ -67,69 +71,59 @@ async function read({ app, shard, owners }, entry, call) {
   }
 }
 
-/** Send a call unless it would fail or find no code. Return the `sent` transaction for `fateOf`, or else the `failure` to show. */
-async function write({ app: { rpc, session }, shard, owners }, call) {
-  const signer = session.current;
-  try {
-    if (!signer && session.senders.length) throw new NotSent("Choose a wallet under “From”.");
-    if (!signer) return { failure: commandBox("Nothing was sent. Install a browser wallet and reload this page, or send from a terminal.", callCommand(rpc, shard, call)) };
-    const from = await session.connect(signer);
-    if (await rpc.shard(shard, "eth_getCode", call.to, "latest") === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);
-    const rejected = await rpc.shard(shard, "eth_estimateGas", { ...call, from }).then(() => null, (error) => error);
-    if (rejected instanceof CallRefused) return { failure: problem("Nothing was sent, because it would fail: ", refusal(rejected, owners)) };
-    if (rejected) throw rejected;
-    return { sent: { shard, call: { ...call, from }, hash: await signer.send(shard, { ...call, from }) } };
-  } catch (error) {
-    return { failure: problem(sentenceOf(error)) };
-  }
+/** Return a call as its user has typed it. */
+function summaryOf({ name }, fields) {
+  const text = `${name}(${fields.map(({ input }) => input.value.trim()).join(", ")})`;
+  return visible(text.length > SUMMARY_CHARACTERS_MAX ? `${text.slice(0, SUMMARY_CHARACTERS_MAX)}…` : text);
 }
 
-/** Render the state of a sent transaction, or that of its replacement. */
-async function stateOf(app, sent) {
-  const fate = await fateOf(app.rpc, sent);
-  const labels = fate.receipt && !isOvertaken(fate) ? outcomePills(await outcomeOf(app, sent.shard, fate.receipt)) : [fateLabel(fate)];
-  if (fate.replacement === "faster") labels.unshift(["plain", "Sped up"]);
-  const pills = labels.map((one) => [" ", pill(...one)]);
-  if (isOvertaken(fate)) return ["Transaction ", transactionLink(sent.shard, sent.hash), pills, " by ", transactionLink(sent.shard, fate.hash)];
-  return ["Transaction ", transactionLink(sent.shard, fate.hash), pills];
+/** Render why a call was not sent, or may have been. `sendAgain` confirms a repeated call. */
+function writeFailure(error, owners, sendAgain) {
+  if (error instanceof Repeated) return repeatNotice(error, sendAgain);
+  return error instanceof WouldFail ? problem("Nothing was sent, because it would fail: ", refusal(error.cause, owners)) : problem(sentenceOf(error));
 }
 
 /**
  * Return the `element` of a function, `refresh`, which reads it again with one call at a time, and `follow`, which updates the
- * state of its last transaction. `target` has the `app`, and the contract's `address`, `shard` and `owners`.
+ * states of its transactions. `target` has the `app`, and the contract's `address`, `shard` and `owners`.
  */
 export function functionForm(target, entry) {
   const { app, address, shard } = target, { inputs, selector } = entry, draftKey = `${address} ${selector}`;
   const fields = inputs.map((one, i) => field(`${draftKey} ${i}`, visible(one.name) || `argument ${i + 1}`, visible(typeOf(one)), visible(exampleOf(one)), (text) => encodeArgument(one, text)));
   const payment = entry.mutability === "payable" ? field(`${draftKey} value`, "Coins to send", "", "0", weiOf) : null;
-  const result = slot(h("div", { class: "result", role: "status" }));
+  const status = slot(h("div")), written = isRead(entry) ? null : writtenList(target, selector);
+  const result = h("div", { class: "result", role: "status" }, status.element, written?.element);
   const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Query" : "Write");
-  let runs = 0, sent = null, isRefreshing = false, isStale = false;
+  let runs = 0, isRefreshing = false, isStale = false, account = app.session.address;
   /** Replace the result only if its text changes, so that a selection in it survives. */
   const show = (...parts) => {
     const content = h("div", null, parts);
-    result.set(content.textContent + sent?.hash, () => content);
+    status.set(content.textContent, () => [...content.childNodes]);
   };
-  const follow = async () => {
-    const followed = sent;
-    const state = followed && await stateOf(app, followed);
-    if (followed && followed === sent) show(state);
+  /** Remove a result that belongs to other arguments or another sender, and discard a read that is running. */
+  const clear = () => {
+    runs += 1;
+    if (!button.disabled) show();
   };
-  const send = async (call) => {
+  const follow = () => {
+    if (account !== app.session.address && isRead(entry)) clear();
+    account = app.session.address;
+    return written?.update();
+  };
+  const send = async (call, isConfirmed) => {
+    if (!app.session.senders.length) return show(commandBox(NO_SENDER, callCommand(app.rpc, shard, call)));
     button.disabled = true;
     show(h("p", { class: "quiet" }, app.session.current?.isWallet ? "Confirm in the wallet." : "Sending…"));
-    const written = await write(target, call);
+    show(await write(target, call, summaryOf(entry, fields), isConfirmed).catch((error) => writeFailure(error, target.owners, () => run(true))));
     button.disabled = false;
-    sent = written.sent ?? null;
-    show(written.failure ?? ["Transaction ", transactionLink(shard, sent.hash)]);
-    app.network.pollSoon();
+    written.update();
   };
-  const run = async () => {
+  const run = async (isConfirmed = false) => {
     const ownRun = ++runs;
-    sent = null;
+    account = app.session.address;
     try {
       const call = { to: address, data: selector + joined(inputs, fields.map((one) => one.read())) };
-      if (!isRead(entry)) return await send({ ...call, value: `0x${(payment?.read() ?? 0n).toString(16)}` });
+      if (!isRead(entry)) return await send({ ...call, value: hex(payment?.read() ?? 0n) }, isConfirmed);
       const parts = await read(target, entry, call);
       if (ownRun === runs) show(parts);
     } catch (error) {
@@ -151,9 +145,9 @@ export function functionForm(target, entry) {
     if (!button.disabled) run();
   };
   const all = [...fields, payment].filter(Boolean), title = [abiName(entry.name), h("span", { class: "quiet" }, `(${visible(inputs.map(typeOf).join(", "))})`)];
-  const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit, click: ignoreRepeat, keydown: ignoreRepeat } };
-  if (isRead(entry) && !all.length) return { refresh, follow, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result.element, button) };
+  const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit, input: clear, click: ignoreRepeat, keydown: ignoreRepeat } };
+  if (isRead(entry) && !all.length) return { refresh, follow, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result, button) };
   const element = withFolding(h("details", { class: "function" }, h("summary", null, h("span", { class: "mono" }, title), payment && [" ", pill("plain", "payable")]),
-    h("form", attributes, all.map((one) => one.element), h("p", null, button), result.element)), draftKey);
+    h("form", attributes, all.map((one) => one.element), h("p", null, button), result)), draftKey);
   return { refresh, follow, element };
 }

@@ -9,6 +9,7 @@ import { latestAccount } from "../lib/contracts.js";
 import { OUTBOX } from "../lib/decode.js";
 import { h, link, slot } from "../lib/dom.js";
 import { chainMark, copyButton, empty, heading, nameOf, notFound, panel, pill } from "../lib/parts.js";
+import { briefly } from "../lib/waiting.js";
 import { senderList } from "../wallet/choosing.js";
 import { creatorNote } from "./creator.js";
 
@@ -76,8 +77,9 @@ export async function contractView(app, address, shardText, startsWithSources = 
     lastRead = state;
     // A slow function must not delay the page, so the reads are not awaited. Neither is the lookup of the creator.
     creator.update();
+    const following = forms.map((form) => form.follow());
     for (const form of due) form.refresh();
-    await Promise.all([sources.show(shard, layers), ...forms.map((form) => form.follow())]);
+    await Promise.all([sources.show(shard, layers), briefly(Promise.all(following))]);
   };
   const update = async () => {
     senders.update();

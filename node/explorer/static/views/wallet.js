@@ -7,7 +7,6 @@ import { balancesPanel } from "../wallet/balances.js";
 import { faucetPanel } from "../wallet/faucet.js";
 import { TransferForm } from "../wallet/form.js";
 import { Portfolio } from "../wallet/portfolio.js";
-import { interruptionNotice } from "../wallet/requests.js";
 import { transfersPanel } from "../wallet/transfers.js";
 
 /** The same view, with the faucet first. */
@@ -24,7 +23,7 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
     faucet?.show(form.input().shard);
   };
   const transfers = transfersPanel(app);
-  const form = new TransferForm(app, tokenAddress, { onSent: transfers.add, onInput: show });
+  const form = new TransferForm(app, tokenAddress, { onSent: transfers.showNewest, onInput: show });
   const balances = balancesPanel(app);
   const faucet = network.hasFaucet ? faucetPanel(app) : null;
   const faucetOff =
@@ -37,7 +36,6 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
     "div",
     { class: "view wallet" },
     heading(config.devnet ? "Development network" : null, "Wallet"),
-    interruptionNotice(),
     h("div", { class: "columns" }, startsWithFaucet ? columns.reverse() : columns),
   );
   const update = () => {
@@ -47,5 +45,5 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
     show();
     return briefly(Promise.all([portfolio?.update(), transfers.update(), faucet?.update()]));
   };
-  return { title: "Wallet", element, update };
+  return { title: "Wallet", element, update, firstField: startsWithFaucet ? null : form.fields.amount };
 }

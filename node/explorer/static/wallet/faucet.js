@@ -1,16 +1,23 @@
 // The form that requests coins from a development network's faucet. It needs no wallet.
 
 import { addressError, withChecksum, withPrefix } from "../lib/checksum.js";
-import { h } from "../lib/dom.js";
+import { h, ignoreRepeat, slot } from "../lib/dom.js";
+import { isOvertaken } from "../lib/fate.js";
 import { inCoins, int, visible } from "../lib/format.js";
-import { guarded } from "../lib/panels.js";
-import { blockLink, chainMark, chainName, panel, transactionLink } from "../lib/parts.js";
+import { addressLink, blockLink, chainMark, chainName, panel, pill, transactionLink } from "../lib/parts.js";
 import { Unreachable } from "../lib/rpc.js";
 import { chooseAccount } from "./choosing.js";
-import { sentenceOf } from "./senders.js";
+import { hex } from "./gas.js";
+import { MaybeSent, NO_RESPONSE, NotSent, sentenceOf } from "./senders.js";
+import { Repeated, searchAgain, sendRecorded } from "./sent.js";
+import { repeatNotice, sentList, unminedState } from "./sent_list.js";
 
-const GRANTS_SHOWN = 10;
+const LIST = "grants";
+const GRANT_WEI = 100n * 10n ** 18n;
 const NOT_MINED_YET = 4;
+const TIMEOUT = -32002;
+/** A part of the message with which a node gives a grant up, without knowing whether it was paid. */
+const GIVEN_UP = "if the coins do not arrive";
 const SEEN_BY_PEER = "a peer has seen";
 
 /** Return the `element` that selects a shard, and its `update`, which takes the shard to offer until the user picks one. */
@@ -58,71 +65,89 @@ function addressField(session, status) {
   return { field, button, update };
 }
 
+/** Return the error of `sendRecorded` for an error of `dev_faucet`. */
+function failureOf(error) {
+  if (error.code === NOT_MINED_YET) return new MaybeSent("The coins have not arrived yet. Their progress is shown below.");
+  if (error.advice?.startsWith(SEEN_BY_PEER) || error.message.includes(GIVEN_UP))
+    return new MaybeSent(`The coins may still arrive, so check the balance first: ${visible(error.message)}`);
+  if (error instanceof Unreachable || error.code === TIMEOUT) return new MaybeSent(NO_RESPONSE);
+  return new NotSent(`The faucet sent nothing: ${visible(error.message)}`);
+}
+
+function requestCoins(app, shard, receiver, isConfirmed) {
+  const call = { from: app.network.status.faucet, to: receiver.toLowerCase(), value: hex(GRANT_WEI) };
+  const send = async () => {
+    const grant = await app.rpc.shard(shard, "dev_faucet", receiver).catch((error) => {
+      throw failureOf(error);
+    });
+    return grant.transactionHash;
+  };
+  return sendRecorded(app, { list: LIST, key: `${shard} ${call.to}`, shard, call }, send, isConfirmed);
+}
+
+function grantItem(app, grant) {
+  const { shard, call } = grant;
+  const line = slot(h("p"));
+  const notices = slot(h("div", { class: "stack" }));
+  const show = (fate) => {
+    if (isOvertaken(fate)) {
+      // If another node's grant takes the nonce, the faucet pays under a new hash.
+      searchAgain(app, grant);
+      return show({});
+    }
+    const { hash, receipt } = fate;
+    const state = receipt ? {} : unminedState(app, grant, fate);
+    const hasFailed = receipt?.status === "0x0";
+    line.set(`${hash} ${receipt?.blockHash} ${state.label}`, () => [
+      `${hasFailed ? "No coins" : inCoins(call.value)} on `,
+      chainName(shard),
+      " to ",
+      addressLink(call.to),
+      ...(hash ? [", transaction ", transactionLink(shard, hash)] : []),
+      " ",
+      receipt
+        ? h("span", { class: "quiet" }, hasFailed ? "failed in block " : "in block ", blockLink(shard, int(receipt.blockNumber)))
+        : pill(...state.label),
+    ]);
+    // The advice on a pooled transaction is for its sender.
+    notices.set(String(state.hasStopped && state.noticeKey), () => state.hasStopped && state.notices());
+    return Boolean(receipt);
+  };
+  return { content: [line.element, notices.element], show };
+}
+
 /** Return the faucet's panel as `element`, its `update`, and `show`, which takes the source of the transfer form. */
 export function faucetPanel(app) {
-  const status = h("p", { id: "faucet-said", class: "said", role: "status" });
-  const list = h("ul", { class: "lines" });
+  const status = h("div", { id: "faucet-said", class: "said", role: "status" });
+  const grants = sentList(app, LIST, "lines grants", (grant) => grantItem(app, grant));
   const address = addressField(app.session, status);
   const shards = shardChoice(app);
   const button = h("button", { type: "submit", class: "button" }, "Request 100 coins");
-  let grants = [];
-  const request = async (shard, receiver) => {
-    const { amount, transactionHash } = await app.rpc.shard(shard, "dev_faucet", receiver);
-    const grant = {
-      shard,
-      hash: transactionHash,
-      amount: h("span", null, inCoins(amount)),
-      place: h("span", { class: "quiet" }, "pending"),
-    };
-    grant.element = h(
-      "li",
-      null,
-      grant.amount,
-      " on ",
-      chainName(shard),
-      ", transaction ",
-      transactionLink(shard, grant.hash),
-      " ",
-      grant.place,
-    );
-    grants = [grant, ...grants].slice(0, GRANTS_SHOWN);
-    list.replaceChildren(...grants.map(({ element }) => element));
-    app.network.pollSoon();
-  };
-  const submit = async (event) => {
-    event.preventDefault();
+  const request = async (isConfirmed) => {
     const receiver = withPrefix(address.field.value.trim());
     status.textContent = addressError(receiver) ?? "Requesting coins…";
     if (addressError(receiver)) return address.field.focus();
     button.disabled = true;
-    status.textContent = await request(Number(new FormData(form).get("shard")), receiver).then(() => "", refusalOf);
+    try {
+      await requestCoins(app, Number(new FormData(form).get("shard")), receiver, isConfirmed);
+      status.replaceChildren();
+    } catch (error) {
+      status.replaceChildren(error instanceof Repeated ? repeatNotice(error, () => request(true)) : sentenceOf(error));
+    }
     button.disabled = false;
+    grants.update();
   };
+  const submit = (event) => {
+    event.preventDefault();
+    request(false);
+  };
+  const input = () => button.disabled || status.replaceChildren();
   const fields = [h("label", { for: address.field.id }, "Address"), address.field, shards.element];
-  const form = h("form", { class: "faucet", on: { submit } }, fields, h("p", { class: "form-end" }, button, address.button), status);
-  const following = guarded(() => Promise.all(grants.filter(({ isMined }) => !isMined).map((grant) => follow(app, grant))), {
-    isQuiet: true,
-  });
+  const on = { submit, input, click: ignoreRepeat, keydown: ignoreRepeat };
+  const form = h("form", { class: "faucet", on }, fields, h("p", { class: "form-end" }, button, address.button), status);
   const show = (source) => {
     address.update();
     shards.update(source);
   };
-  return { element: panel("Get coins from the faucet", [form, following.element, list]), show, update: following.update };
-}
-
-function refusalOf(error) {
-  if (error instanceof Unreachable) return "The node did not respond. When it is back, check the balance before you request coins again.";
-  if (error.code === NOT_MINED_YET) return "The coins have not arrived yet. Press the button again to keep waiting for them.";
-  if (error.advice?.startsWith(SEEN_BY_PEER)) return `The coins may still arrive, so check the balance first: ${visible(error.message)}`;
-  return `The faucet sent nothing: ${visible(error.message)}`;
-}
-
-/** Show the block of a payment once it is mined, and whether it failed there. */
-async function follow({ rpc }, grant) {
-  const receipt = await rpc.shard(grant.shard, "eth_getTransactionReceipt", grant.hash);
-  if (!receipt) return;
-  grant.isMined = true;
-  const hasFailed = int(receipt.status) === 0;
-  if (hasFailed) grant.amount.textContent = "No coins";
-  grant.place.replaceChildren(hasFailed ? "failed in block " : "in block ", blockLink(grant.shard, int(receipt.blockNumber)));
+  return { element: panel("Get coins from the faucet", [form, grants.element]), show, update: grants.update };
 }

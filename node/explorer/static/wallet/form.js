@@ -1,18 +1,19 @@
 // The form that sends coins or a token to any shard.
 
 import { h, ignoreRepeat, slot } from "../lib/dom.js";
-import { visible } from "../lib/format.js";
 import { panel } from "../lib/parts.js";
-import { CallRefused, Unreachable } from "../lib/rpc.js";
 import { chooseAccount } from "./choosing.js";
 import { commandBox, transferCommand } from "./commands.js";
 import { TransferFields } from "./fields.js";
 import { Invalid } from "./inputs.js";
 import { largestAmount, planTransfer } from "./plan.js";
 import { isSurprising, previewOf } from "./preview.js";
-import { hasOpenRequest, sendPlan } from "./requests.js";
+import { hasOpenRequest, sendFrom } from "./requests.js";
 import { senderHint } from "./sender_hint.js";
-import { sentenceOf } from "./senders.js";
+import { MaybeSent, sentenceOf } from "./senders.js";
+import { Repeated } from "./sent.js";
+import { repeatNotice } from "./sent_list.js";
+import { requestOf } from "./transfers.js";
 
 /** The preview waits for this pause in the user's typing. */
 const PREVIEW_DELAY_MS = 300;
@@ -21,7 +22,7 @@ const problem = (sentence) => h("p", { class: "problem" }, sentence);
 const note = (sentence) => h("p", { class: "quiet" }, sentence);
 
 export class TransferForm {
-  /** `onSent` takes a plan and its transaction's hash. `onInput` runs after each change of a field. */
+  /** `onSent` runs when a transfer has joined the list. `onInput` runs after each change of a field. */
   constructor(app, tokenAddress, { onSent, onInput }) {
     this.app = app;
     this.onSent = onSent;
@@ -39,7 +40,10 @@ export class TransferForm {
     this.keepsStatus = false;
     /** The sender of the running submission, or null. */
     this.busySender = null;
+    /** Whether the form has emptied its amount after a transfer, and has had no input since. */
+    this.isSpent = false;
     const input = () => {
+      this.isSpent = false;
       this.shownPlan = null;
       onInput();
       this.schedulePreview();
@@ -111,9 +115,8 @@ export class TransferForm {
 
   /** Show why the form cannot send. Return the field to correct, if there is one. */
   fail(error) {
-    const isOfNode = error instanceof CallRefused || error instanceof Unreachable;
-    const sentence = isOfNode ? `Nothing was sent (${visible(error.message)}), so try again.` : sentenceOf(error);
-    this.say(problem(error instanceof Invalid ? error.message : sentence));
+    if (error instanceof Repeated) this.say(repeatNotice(error, () => this.submit(true)));
+    else this.say(problem(error instanceof Invalid ? error.message : sentenceOf(error)));
     return this.fields.mark(error instanceof Invalid ? error.field : null);
   }
 
@@ -139,22 +142,22 @@ export class TransferForm {
     }
   }
 
-  async submit() {
-    const { session, network } = this.app;
+  /** Send the form. With `isConfirmed`, do so even if that repeats a transfer. */
+  async submit(isConfirmed = false) {
+    const { session } = this.app;
     if (this.busySender) return;
     if (!session.address) return this.connect();
-    if (hasOpenRequest(session.current))
-      return this.say(problem("The wallet still has your last transfer, so confirm or decline that first."));
+    // After a slow double click, "Enter the amount" would read as if the first click had failed.
+    if (this.isSpent) return this.fields.amount.focus();
     const focused = document.activeElement;
     const run = ++this.runs;
     // A screen reader announces the same problem again only if it has been removed in between.
     if (this.status.element.querySelector(".problem")) this.say(null);
     this.setBusy(session.current);
-    const wrong = await this.send(session.current, run).catch((error) => (run === this.runs ? this.fail(error) : null));
-    network.pollSoon();
+    const wrong = await this.send(session.current, run, isConfirmed).catch((error) => (run === this.runs ? this.fail(error) : null));
     if (run !== this.runs) return;
     this.setBusy(null);
-    (wrong ?? focused).focus();
+    (wrong ?? (focused.isConnected ? focused : this.button)).focus();
   }
 
   setBusy(sender) {
@@ -165,7 +168,7 @@ export class TransferForm {
     this.button.textContent = sender ? "Checking…" : this.label;
   }
 
-  async send(sender, run) {
+  async send(sender, run, isConfirmed) {
     const plan = await planTransfer(this.app, this.input());
     if (run !== this.runs) return;
     const needsConfirmation = isSurprising(plan, this.shownPlan);
@@ -173,11 +176,18 @@ export class TransferForm {
     this.keepsStatus = true;
     if (needsConfirmation) return;
     this.button.textContent = sender.isWallet ? "Confirm in the wallet…" : "Sending…";
-    const hash = await sendPlan(this.app.session, sender, plan);
+    let status = note("Sent. Its progress is shown below.");
+    try {
+      await sendFrom(this.app, sender, requestOf(plan), isConfirmed);
+    } catch (error) {
+      if (!(error instanceof MaybeSent)) throw error;
+      status = problem(error.message);
+    }
     if (run === this.runs) {
       this.fields.clearAmount();
-      this.say(note("Sent. Its progress is shown below."));
+      this.isSpent = true;
+      this.say(status);
     }
-    this.onSent(plan, hash);
+    this.onSent();
   }
 }

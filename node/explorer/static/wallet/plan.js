@@ -2,10 +2,11 @@
 
 import { decodeError } from "../lib/abis.js";
 import { OUTBOX } from "../lib/decode.js";
-import { coins, inCoins, tokenAmount, visible } from "../lib/format.js";
+import { coins, tokenAmount, visible } from "../lib/format.js";
 import { CallRefused, isUnanswered } from "../lib/rpc.js";
 import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
 import { crossingFee, quoteOf } from "./crossing.js";
+import { coinSource, gasFor, heldCoins, hex } from "./gas.js";
 import { addressOf, Invalid, recipientOf, unitsOf } from "./inputs.js";
 
 export const COIN_DECIMALS = 18;
@@ -18,16 +19,11 @@ const NO_DATA = [6 * 32, 0];
  * The margin also makes the estimate cover that repayment, which an exact fee needs as soon as the base fee falls.
  */
 const FEE_MARGIN_FACTOR = 2n;
-const GAS_MARGIN_PERCENT = 20n;
-/** Wallets and nodes offer up to this multiple of the suggested gas price, and the balance must cover the offer. */
-const OFFER_FACTOR = 2n;
-/** "Max" leaves this multiple of that cost, so that the transfer still fits after a rise of the base fee, and can be sped up. */
+/** "Max" leaves this multiple of a transfer's cost, so that the transfer still fits after a rise of the base fee, and can be sped up. */
 const RESERVE_FACTOR = 2n;
 
 /** The start of the code of an ordinary account that has delegated by EIP-7702. */
 const DELEGATION_PREFIX = "0xef0100";
-
-const hex = (number) => `0x${number.toString(16)}`;
 
 /** Return the facts of the token that the form names, on the source. */
 async function tokenOf(rpc, shard, text) {
@@ -63,14 +59,10 @@ function refusalOf(error, toShard) {
 
 /** Return the `gas` limit of a transfer, and the most that it may `cost` in wei. */
 async function gasOf(rpc, transfer) {
-  const [estimate, price] = await Promise.all([
-    rpc.shard(transfer.shard, "eth_estimateGas", callOf(transfer)).catch((error) => {
-      throw error instanceof CallRefused && !isUnanswered(error) ? refusalOf(error, transfer.toShard) : error;
-    }),
-    rpc.shard(transfer.shard, "eth_gasPrice"),
-  ]);
-  const gas = (BigInt(estimate) * (100n + GAS_MARGIN_PERCENT)) / 100n;
-  return { gas, cost: OFFER_FACTOR * gas * BigInt(price) };
+  const estimate = await rpc.shard(transfer.shard, "eth_estimateGas", callOf(transfer)).catch((error) => {
+    throw error instanceof CallRefused && !isUnanswered(error) ? refusalOf(error, transfer.toShard) : error;
+  });
+  return gasFor(rpc, transfer.shard, estimate, transfer.runsContract);
 }
 
 const isContract = (code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX);
@@ -106,9 +98,9 @@ async function feeOf(rpc, { shard, toShard, token, paysContract }) {
   return FEE_MARGIN_FACTOR * ((await quoteOf(rpc, shard, OUTBOX, callData("quote(uint32,uint64)", toShard, RECEIVE_GAS))) ?? 0n);
 }
 
-function lackOfCoins({ network }, shard, balance, field) {
-  const held = balance ? `only ${inCoins(balance, 6)}` : "no coins";
-  const source = network.hasFaucet ? "get some from the faucet" : "send some there first";
+function lackOfCoins(app, shard, balance, field) {
+  const held = heldCoins(balance);
+  const source = coinSource(app);
   if (field)
     return new Invalid(field, `You have ${held} on shard ${shard}, so ${balance ? "send less" : "choose another shard"}, or ${source}.`);
   return new Invalid(null, `You have ${held} on shard ${shard} to pay the fee, so ${source}.`);
@@ -121,8 +113,10 @@ async function prepare(app, { shard, toShard, from, tokenText, recipientText }) 
   const to = recipientOf(recipientText, from, token?.address);
   const balance = BigInt(await rpc.shard(shard, "eth_getBalance", from, "latest"));
   const holds = token ? ((await readNumber(rpc, shard, token.address, "balanceOf(address)", from)) ?? 0n) : balance;
-  const paysContract = to !== from && (await isForContract(app, toShard, to)) && shard !== toShard && !token;
-  return { shard, toShard, from, to, token, paysContract, balance, holds };
+  const isToContract = to !== from && (await isForContract(app, toShard, to));
+  const paysContract = isToContract && shard !== toShard && !token;
+  const runsContract = Boolean(token) || (isToContract && shard === toShard);
+  return { shard, toShard, from, to, token, paysContract, runsContract, balance, holds };
 }
 
 /**

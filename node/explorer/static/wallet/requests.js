@@ -1,36 +1,26 @@
-// Hands a planned transfer to its sender, and remembers the requests that have no answer yet.
+// Hands a transaction to its sender, one at a time.
 
-import { h } from "../lib/dom.js";
-import { tabStorage } from "../lib/storage.js";
 import { NotSent } from "./senders.js";
+import { sendRecorded } from "./sent.js";
 
-/** The senders whose wallet has not answered a request to send. It outlasts a view, as the request does. */
+/** The keys of the wallets that have not answered a request to send. It outlasts a view, as the request does. */
 const asked = new Set();
-/** Is stored while a wallet has a request, whose result a reload would lose. */
-const ASKED_KEY = "wallet is asked";
 
-export const hasOpenRequest = (sender) => asked.has(sender);
+export const hasOpenRequest = (sender) => asked.has(sender.key);
 
-/** Send a result of `planTransfer`, and return its transaction's hash. */
-export async function sendPlan(session, sender, { from, shard, call }) {
-  asked.add(sender);
-  tabStorage.set(ASKED_KEY, "yes");
+/** Send the call of a request of `sendRecorded` from `sender`. */
+export async function sendFrom(app, sender, request, isConfirmed) {
+  const { shard, call } = request;
+  if (hasOpenRequest(sender)) throw new NotSent("The wallet still has your last transaction, so confirm or decline that first.");
+  const send = async () => {
+    const address = await app.session.connect(sender);
+    if (address !== call.from) throw new NotSent("The wallet's account has changed, so check the form and send again.");
+    return sender.send(shard, call);
+  };
+  if (sender.isWallet) asked.add(sender.key);
   try {
-    if ((await session.connect(sender)) !== from) throw new NotSent("The wallet's account has changed, so check the form and send again.");
-    return await sender.send(shard, call);
+    await sendRecorded(app, request, send, isConfirmed);
   } finally {
-    asked.delete(sender);
-    if (!asked.size) tabStorage.set(ASKED_KEY, null);
+    asked.delete(sender.key);
   }
-}
-
-/** Render a warning, once, if the page was reloaded while a transfer was being sent. */
-export function interruptionNotice() {
-  if (asked.size || !tabStorage.get(ASKED_KEY)) return null;
-  tabStorage.set(ASKED_KEY, null);
-  return h(
-    "p",
-    { class: "notice" },
-    "The page was reloaded during a transfer, which is not listed here. Check the wallet's activity before you send again.",
-  );
 }

@@ -3,7 +3,7 @@
 // A sender has a unique `key`, a `name`, and its `address` in lower case, which is undefined until a wallet has shared it.
 
 import { visible } from "../lib/format.js";
-import { isUnanswered } from "../lib/rpc.js";
+import { CallRefused, isUnanswered, Unreachable } from "../lib/rpc.js";
 import { chainOf, remedy } from "./chains.js";
 
 export const WALLET_KEY_PREFIX = "wallet ";
@@ -13,18 +13,30 @@ const REQUEST_PENDING = -32002;
 const ERROR_CHARACTERS_MAX = 300;
 const KNOWN_URL = "If the wallet already has this RPC URL under another chain ID, delete that network there first.";
 
-/** A transaction was not sent, or its fate is unknown. The message is a sentence for the user. */
+/** A transaction was not sent. The message is a sentence for the user. */
 export class NotSent extends Error {}
+
+/** A request got no hash, but its transaction may have been sent. The message is a sentence for the user. */
+export class MaybeSent extends Error {}
+
+export const NO_RESPONSE = "The node did not respond, but it may have sent the transaction. Check the list below before you send again.";
 
 /** Return a sentence for an error of a sender. `nothing` says what did not happen. */
 export function sentenceOf(error, nothing = "Nothing was sent", failed = "Sending failed") {
-  if (error instanceof NotSent) return error.message;
+  if (error instanceof NotSent || error instanceof MaybeSent) return error.message;
+  if (error instanceof CallRefused || error instanceof Unreachable) return `${nothing} (${textOf(error)}), so try again.`;
   if (error?.code === DECLINED) return `${nothing}, because you declined.`;
   if (error?.code === REQUEST_PENDING) return `${nothing}, because the wallet has a pending request. Confirm or decline it first.`;
   return `${failed}: ${textOf(error)}`;
 }
 
 const textOf = (error) => visible(String(error?.message ?? error).slice(0, ERROR_CHARACTERS_MAX));
+
+/** Throw if `error` reports a lack of coins, which nodes count in wei. The forms' checks do not see pending transactions. */
+function explainLackOfCoins(error, shard) {
+  if (!/insufficient funds/i.test(textOf(error))) return;
+  throw new NotSent(`Nothing was sent, because your coins on shard ${shard} do not cover this transaction and your pending ones.`);
+}
 
 export class TestAccount {
   /** `method` is the JSON-RPC method that signs and sends for the account. */
@@ -42,8 +54,9 @@ export class TestAccount {
 
   send(shard, call) {
     return this.rpc.shard(shard, this.method, call).catch((error) => {
-      if (!isUnanswered(error)) throw new NotSent(`The node rejected the transaction: ${textOf(error)}`);
-      throw new NotSent("The node did not respond, so check the account's transactions before you send again.");
+      if (isUnanswered(error)) throw new MaybeSent(NO_RESPONSE);
+      explainLackOfCoins(error, shard);
+      throw new NotSent(`The node rejected the transaction: ${textOf(error)}`);
     });
   }
 }
@@ -137,13 +150,14 @@ export class Wallet {
     const { chainId } = chainOf(this.app.config.shards[shard]);
     const sent = await this.request("eth_sendTransaction", { ...call, chainId }).catch((error) => {
       if (error?.code === DECLINED) throw error;
+      explainLackOfCoins(error, shard);
       // A wallet can fail after its broadcast. It may also pass on a node's timeout, which has the code of an open request.
-      throw new NotSent(
+      throw new MaybeSent(
         `The wallet reported an error (${textOf(error)}). It may have sent the transaction anyway, so check its activity before you send again.`,
       );
     });
     if (!/^0x[0-9a-f]{64}$/i.test(sent))
-      throw new NotSent("The wallet returned no transaction hash, so check its activity before you send again.");
+      throw new MaybeSent("The wallet returned no transaction hash, so check its activity before you send again.");
     return sent.toLowerCase();
   }
 

@@ -62,3 +62,25 @@ contract Fickle is ERC20 {
         places = 18;
     }
 }
+
+/// Its functions depend on the time since its deployment.
+contract Meter {
+    uint256 private immutable start = block.timestamp;
+    uint256 public ticks;
+    uint256 public lastTick;
+
+    function tick() public {
+        if (block.timestamp < start + 1 hours) return;
+        ticks += 1;
+        lastTick = block.timestamp;
+    }
+
+    function within(uint256 hoursMax) external {
+        require(block.timestamp < start + hoursMax * 1 hours, "too late");
+        lastTick = block.timestamp;
+    }
+
+    function isCaller(address account) external view returns (bool) { return account == msg.sender; }
+
+    receive() external payable { tick(); }
+}

@@ -10,6 +10,9 @@ from tests.e2e.explorer.samples import choose
 BUTTON = "#transfer > button"
 STATUS = "#transfer .preview"
 NEWEST = ".transfers > li"
+GRANT = ".grants > li"
+LATER = "{ const now = Date.now; Date.now = () => now() + 5000; }"
+"""Advances the page's clock, so that the next click is no part of a double click."""
 
 
 def text_of(page: Page, selector: str) -> str:
@@ -43,7 +46,7 @@ def press_send(page: Page) -> None:
 
 def send_form(page: Page) -> str:
     """Send the form, and return the transaction's hash once it is listed."""
-    newest = "JSON.parse(sessionStorage.transfers ?? 'null')?.transfers[0]?.hash"
+    newest = "JSON.parse(sessionStorage.sent ?? 'null')?.entries.find((one) => one.hash)?.hash"
     before = page.evaluate(newest)
     press_send(page)
     page.wait(f"{newest} != {json.dumps(before)} || Boolean(document.querySelector('{STATUS} .problem'))")
@@ -58,7 +61,13 @@ def refusal(page: Page) -> str:
     return text_of(page, f"{STATUS} .problem")
 
 
+def wait_grant(page: Page, receiver: str) -> None:
+    """Wait until the newest grant of the faucet has paid `receiver`."""
+    page.wait(f"document.querySelector('{GRANT}')?.innerHTML.toLowerCase().includes('{receiver.lower()}')")
+    wait_in(page, GRANT, "100 coins on", "in block")
+
+
 def forget_all(page: Page) -> None:
-    """Delete the choice of a wallet and the list of transfers, and leave the page."""
+    """Delete the choice of a wallet and the record of sent transactions, and leave the page."""
     page.evaluate("location.protocol === 'http:' && (sessionStorage.clear(), localStorage.clear())")
     page.open("about:blank")

@@ -113,7 +113,7 @@ def test_keyboard_alone_leads_from_the_overview_to_an_arrival(clean_page: Page, 
     tab_to("Send to another shard")
     page.press("Enter", 13, "\r")
     wait_in(page, BUTTON, "Send")
-    tab_to("transfer-amount")
+    page.wait("document.activeElement.id === 'transfer-amount'")
     page.send("Input.insertText", text="3")
     page.press("Enter", 13, "\r")
     wait_in(page, NEWEST, "3 coins", "Arrived")

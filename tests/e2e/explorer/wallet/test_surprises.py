@@ -66,6 +66,7 @@ def test_wallets_error_after_its_broadcast_warns_of_a_second_payment(page: Page,
     connect_wallet(page, network, "async (send, call) => { await send(call); throw { code: -32603, message: 'timed out' }; }")
     fill_form(page, "5")
     assert "It may have sent the transaction anyway, so check its activity" in refusal(page)
+    wait_in(page, NEWEST, "5 coins", "Arrived")
 
 
 @pytest.mark.parametrize("to_shard", [0, 1])
@@ -88,7 +89,7 @@ def test_silent_wallet_is_not_asked_twice_and_does_not_lock_the_form(page: Page,
         wait_in(page, "#transfer", "Send to shard 1", words)
     assert "confirm or decline that first" in refusal(page)
     page.reload()
-    page.wait_text("The page was reloaded during a transfer")
+    wait_in(page, NEWEST, "5 coins", "Unknown", "It may still run")
 
 
 def test_faucet_follows_the_forms_source_and_reports_a_silent_node(page: Page) -> None:
@@ -100,7 +101,7 @@ def test_faucet_follows_the_forms_source_and_reports_a_silent_node(page: Page) -
     assert page.evaluate(chosen) == "1"
     page.evaluate("window.fetch = () => Promise.reject(new Error('refused'))")
     page.click("button", "Request 100 coins")
-    page.wait_text("The node did not respond")
+    page.wait_text("Nothing was sent (Cannot reach")
 
 
 def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: Network) -> None:

@@ -37,7 +37,7 @@ def test_newcomer_sends_a_coin_to_another_shard(page: Page, cluster: NodeCluster
     page.click("a.button", "Send to another shard")
     wait_in(page, HINT, "From Account 0, a test account")
     assert page.evaluate(f"document.querySelector('{BUTTON}').getBoundingClientRect().bottom < innerHeight")
-    page.fill("#transfer-amount", "1")
+    page.send("Input.insertText", text="1")
     wait_in(page, STATUS, "Your account", "Shard 1", "1 coin")
     page.click(BUTTON, "Send to shard 1")
     wait_in(page, NEWEST, "Arrived")
