@@ -10,7 +10,7 @@ import { failureNotice } from "../lib/reason.js";
 import { CallRefused, isUnanswered } from "../lib/rpc.js";
 import { coinSource, gasFor, heldCoins, hex } from "../wallet/gas.js";
 import { sendFrom } from "../wallet/requests.js";
-import { NotSent } from "../wallet/senders.js";
+import { explainLackOfCoins, NotSent } from "../wallet/senders.js";
 import { sentList, unminedState } from "../wallet/sent_list.js";
 
 const FAILURES_SHOWN_MAX = 3;
@@ -36,6 +36,7 @@ async function checkedGas(app, shard, call) {
   if (code === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);
   requireCoins(app, shard, balance, BigInt(call.value));
   const estimate = await rpc.shard(shard, "eth_estimateGas", call).catch((error) => {
+    explainLackOfCoins(error, shard);
     throw error instanceof CallRefused && !isUnanswered(error) ? new WouldFail(error.message, { cause: error }) : error;
   });
   const { gas, cost } = await gasFor(rpc, shard, estimate, true);

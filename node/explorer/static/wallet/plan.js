@@ -8,6 +8,7 @@ import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
 import { crossingFee, quoteOf } from "./crossing.js";
 import { coinSource, gasFor, heldCoins, hex } from "./gas.js";
 import { addressOf, Invalid, recipientOf, unitsOf } from "./inputs.js";
+import { explainLackOfCoins } from "./senders.js";
 
 export const COIN_DECIMALS = 18;
 /** The gas limit of the call that pays a contract on another shard. */
@@ -60,6 +61,7 @@ function refusalOf(error, toShard) {
 /** Return the `gas` limit of a transfer, and the most that it may `cost` in wei. */
 async function gasOf(rpc, transfer) {
   const estimate = await rpc.shard(transfer.shard, "eth_estimateGas", callOf(transfer)).catch((error) => {
+    explainLackOfCoins(error, transfer.shard);
     throw error instanceof CallRefused && !isUnanswered(error) ? refusalOf(error, transfer.toShard) : error;
   });
   return gasFor(rpc, transfer.shard, estimate, transfer.runsContract);

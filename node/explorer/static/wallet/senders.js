@@ -32,9 +32,10 @@ export function sentenceOf(error, nothing = "Nothing was sent", failed = "Sendin
 
 const textOf = (error) => visible(String(error?.message ?? error).slice(0, ERROR_CHARACTERS_MAX));
 
-/** Throw if `error` reports a lack of coins, which nodes count in wei. The forms' checks do not see pending transactions. */
-function explainLackOfCoins(error, shard) {
-  if (!/insufficient funds/i.test(textOf(error))) return;
+/** Throw if `error` reports a lack of coins, which nodes count in wei. The forms compare only with the mined balance. */
+export function explainLackOfCoins(error, shard) {
+  // A contract may revert with the same words.
+  if (!/(?<!reverted.*)insufficient funds/i.test(textOf(error))) return;
   throw new NotSent(`Nothing was sent, because your coins on shard ${shard} do not cover this transaction and your pending ones.`);
 }
 

@@ -9,7 +9,7 @@ from tests.e2e.accounts import new_account
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.samples import choose, form, submit, type_into, wait_result
 from tests.e2e.explorer.sending import OUTBOX
-from tests.e2e.explorer.wallet.form import NEWEST, fill_form, send_form, text_of, wait_in
+from tests.e2e.explorer.wallet.form import NEWEST, fill_form, refusal, send_form, text_of, wait_in
 
 WRITTEN = ".written > li"
 
@@ -91,6 +91,9 @@ def test_coins_that_a_pending_transaction_needs_are_not_reported_in_wei(page: Pa
     wait_result(page, "transfer", "Pending")
     submit(page, "transfer", {"Coins to send": "1.5"})
     wait_result(page, "transfer", "do not cover this transaction and your pending ones")
+    page.open(f"{network.explorer}#/wallet")
+    fill_form(page, "1.5")
+    assert "do not cover this transaction and your pending ones" in refusal(page)
 
 
 def test_result_of_a_query_goes_when_its_arguments_or_its_sender_change(page: Page, network: Network) -> None:
