@@ -4,7 +4,7 @@
 // `list`, its `shard` and `call`, and a `key` that is the same for requests that a user would regard as the same. Its `hash` is null
 // until the response arrives. Without a response, the transaction is found among the sender's later nonces.
 
-import { fateOf, isSameCall } from "../lib/fate.js";
+import { fateOf, isOvertaken, isSameCall } from "../lib/fate.js";
 import { int } from "../lib/format.js";
 import { tabStorage } from "../lib/storage.js";
 import { MaybeSent, NotSent } from "./senders.js";
@@ -48,10 +48,11 @@ async function requireNoRepeat(app, request) {
   const last = allEntries(app).find((entry) => isSameRequest(entry, request));
   if (!last) return;
   const isRecent = Date.now() - last.sentAt < REPEAT_MS;
-  const { receipt, dropped, replacement } = await followSent(app, last);
-  if (dropped) return;
-  if (!receipt) throw new Repeated("Nothing was sent, because the same transaction is listed below, and may still run.");
-  if (replacement === "cancel" || replacement === "other") return;
+  // A node may never be able to tell, for example after pruning. The user must still be able to confirm.
+  const fate = await followSent(app, last).catch(() => ({}));
+  if (fate.dropped) return;
+  if (!fate.receipt) throw new Repeated("Nothing was sent, because the same transaction is listed below, and may still run.");
+  if (isOvertaken(fate)) return;
   if (isRecent || !last.wasAnswered) throw new Repeated("Nothing was sent, because you have already sent the same transaction.");
 }
 

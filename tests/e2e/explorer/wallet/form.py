@@ -46,7 +46,7 @@ def press_send(page: Page) -> None:
 
 def send_form(page: Page) -> str:
     """Send the form, and return the transaction's hash once it is listed."""
-    newest = "JSON.parse(sessionStorage.sent ?? 'null')?.entries.find((one) => one.hash)?.hash"
+    newest = "JSON.parse(sessionStorage.sent ?? 'null')?.entries.find((one) => one.list === 'transfers' && one.hash)?.hash"
     before = page.evaluate(newest)
     press_send(page)
     page.wait(f"{newest} != {json.dumps(before)} || Boolean(document.querySelector('{STATUS} .problem'))")

@@ -15,6 +15,7 @@ from tests.e2e.explorer.samples import form, type_into
 from tests.e2e.explorer.sending import OUTBOX
 from tests.e2e.explorer.wallet.form import BUTTON, GRANT, LATER, NEWEST, fill_form, text_of, wait_in
 from tests.e2e.explorer.wallet.looks import check_looks
+from tests.e2e.explorer.wallet.test_surprises import REFUSE
 
 RECEIVER = new_account().address
 INTERCEPT = """((handle) => {
@@ -170,6 +171,33 @@ def test_transaction_is_listed_if_the_page_is_left_or_reloaded_before_the_respon
     wait_in(page, ".repeat", "may still run")
     user.reload()
     user.require_payments(1)
+
+
+def test_transaction_that_the_node_cannot_look_up_can_still_be_repeated(user: User) -> None:
+    user.page.evaluate(f"{REFUSE}('eth_getTransactionBySenderAndNonce', 4444)")
+    user.page.evaluate(LOSE_RESPONSE)
+    user.press()
+    user.wait_listed("Unknown")
+    user.send()
+    user.page.click(".repeat button", "Send again")
+    user.wait_listed(user.form.success, "Unknown")
+
+
+def test_grant_that_loses_its_nonce_is_followed_under_its_new_hash(network: Network, clean_page: Page) -> None:
+    user = User(clean_page, network, FORMS["faucet"])
+    shard = network.shards[0]
+    shard.rpc("evm_setAutomine", False)
+    clean_page.open(f"{network.explorer}#/faucet")
+    user.send()
+    user.wait_listed("Pending")
+    faucet = shard.rpc("shard_getNetwork")["faucet"]
+    (grant,) = shard.rpc("txpool_contentFrom", faucet)["pending"].values()
+    shard.rpc("anvil_dropTransaction", grant["hash"])
+    for receiver in (new_account().address, RECEIVER):
+        shard.rpc("eth_sendUnsignedTransaction", {"from": faucet, "to": receiver, "value": grant["value"]})
+    user.mine()
+    user.require_payments(1)
+    assert grant["hash"][:8] not in text_of(clean_page, GRANT)
 
 
 def test_token_transfer_whose_response_is_lost_is_found(network: Network, clean_page: Page) -> None:
