@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Container, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -41,7 +40,7 @@ from primitives.settings.retention import Retention, kept_blocks, retention_of
 from primitives.settings.trust import TRUST_REMEDY, TrustedBlock, parse_trusted_root
 from primitives.support.disks import disk_remedy
 from primitives.support.json_depth import exceeds_depth
-from primitives.support.json_files import MALFORMED
+from primitives.support.json_files import MALFORMED, parse_json
 from primitives.types import ValidatorIndex
 from shard.database import LevelDatabase
 from shard.database.files import holds_database
@@ -96,7 +95,7 @@ def load_validator_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey
     try:
         if len(content) > KEYS_FILE_BYTES_MAX or exceeds_depth(content, KEYS_NESTING_MAX):
             raise ValueError(f"the file has over {KEYS_FILE_BYTES_MAX} bytes, or nests deeper than {KEYS_NESTING_MAX} levels")
-        entries = json.loads(content)
+        entries = parse_json(content)
         keys = {int(entry["index"]): bls.SecretKey(bytes.fromhex(entry["secret_key"].removeprefix("0x"))) for entry in entries}
     except (*MALFORMED, InvalidSignature) as error:
         raise InvalidConfig("validator_keys", f"{path} is not a list of validator keys ({error}): restore it from a backup") from error

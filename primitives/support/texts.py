@@ -2,32 +2,47 @@
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
+_UNICODE = ("ascii", "utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be")
+_CODE_PAGE = "cp1252"
+_EXAMINED_BYTES_MAX = 16 * 1024 * 1024
 
-def decode_text(content: bytes) -> str:
-    """Decode UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, as Windows editors and shells write it.
+
+def detect_encoding(content: bytes, *, allows_code_page: bool = False) -> str:
+    """Return the encoding of a text file, given its content or its start. It is a form of Unicode, unless `allows_code_page` is set.
+
+    A few letters do not tell code pages apart, so all are read as the Western one. That keeps ASCII and the no-break space,
+    but can change other letters.
+    """
+    import chardet  # slow to import
+
+    default = _CODE_PAGE if allows_code_page else "utf-8"
+    encodings = {*_UNICODE, default}
+    found = chardet.detect(
+        content, max_bytes=_EXAMINED_BYTES_MAX, include_encodings=encodings, no_match_encoding=default, compat_names=False
+    )
+    # Text that starts with ASCII may continue in UTF-8.
+    return (found["encoding"] or default).replace("ascii", "utf-8")
+
+
+def decode_text(content: bytes, *, allows_code_page: bool = False) -> str:
+    """Decode a text file, as editors, spreadsheets and shells save it.
+
+    Set `allows_code_page` only if a wrong letter cannot change the result, because the caller validates all text that it uses.
+    It never raises then. Leave it unset for free text, such as the paths in a configuration.
 
     Raises:
-        ValueError: the content is not valid in the detected encoding. The message names the line.
+        ValueError: the content is not valid Unicode. The message names the line.
     """
-    encoding = json.detect_encoding(content)  # by the byte-order mark or zero bytes; the first character must be ASCII
+    encoding = detect_encoding(content, allows_code_page=allows_code_page)
     try:
-        return content.decode(encoding)
+        return content.decode(encoding, errors="replace" if allows_code_page else "strict")
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
         name = encoding.removesuffix("-sig").upper()
         raise ValueError(f"line {line} has a character that is not valid {name}: save the file in the encoding UTF-8") from error
-
-
-def decode_leniently(content: bytes) -> str:
-    """Decode as `decode_text` does, or else in the Western code page of Windows. The caller must validate all text that it uses."""
-    try:
-        return decode_text(content)
-    except ValueError:
-        return content.decode("cp1252", errors="replace")
 
 
 def read_text(path: Path) -> str:

@@ -10,8 +10,7 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.settings.phrases import is_phrase
-from primitives.support.texts import decode_leniently
+from primitives.support.texts import decode_text
 from shardnet.client.hints import DEFAULT_FOLDER
 from shardnet.client.rpc import Client
 from shardnet.cluster.accounts.choosing import MNEMONIC_VARIABLE as MNEMONIC_VARIABLE
@@ -22,8 +21,6 @@ from shardnet.cluster.ownership import fetch_genesis_root, is_genesis_of
 from shardnet.dev.discovery import find_dev
 
 MNEMONIC_BYTES_MAX = 16 * 1024
-PADDED_PHRASE_CHARACTERS = 1024
-"""If a phrase and white space fill this many characters, the rest of the file is ignored."""
 _CACHE_KEY = "shardnet.accounts"
 
 
@@ -37,12 +34,9 @@ def read_mnemonic(text: str) -> str:
     except OSError as error:
         # The name is not quoted, because it may be the phrase itself.
         raise InvalidConfig("", f"the mnemonic's file cannot be read ({error.strerror}): write @ and the path of a file") from None
-    start = content.decode("utf-8-sig", errors="replace").replace("\r\n", "\n")
-    if len(start) > PADDED_PHRASE_CHARACTERS and is_phrase(start[:PADDED_PHRASE_CHARACTERS]):
-        return start[:PADDED_PHRASE_CHARACTERS]
     if len(content) > MNEMONIC_BYTES_MAX:
         raise InvalidConfig("", f"the mnemonic's file has over {MNEMONIC_BYTES_MAX:,} bytes: name a text file with only the phrase")
-    return decode_leniently(content)
+    return decode_text(content, allows_code_page=True)
 
 
 def running_dev(folder: Path) -> str | None:

@@ -19,7 +19,7 @@ from primitives.forks import FORKS, OSAKA
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
 from primitives.rules import NEWEST
 from primitives.settings.message_limit import DEFAULTS_TEXT, check_messages
-from primitives.support.texts import decode_leniently, printable
+from primitives.support.texts import decode_text, printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
 from shardnet.cli.option_types import Float
@@ -33,7 +33,7 @@ from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-URL_CHARACTERS_MAX = 8192
+URL_FILE_BYTES_MAX = 16 * 1024
 KEY_VARIABLE = "SHARDNET_KEY"
 KEY_FILE_BYTES_MAX = 1024
 
@@ -43,8 +43,8 @@ def url_or_file(context: click.Context, parameter: click.Parameter, value: str |
     if value is None or not value.startswith("@"):
         return value
     try:
-        with open(value[1:], encoding="utf-8-sig", errors="replace") as file:
-            url = file.read(URL_CHARACTERS_MAX).strip()
+        with open(value[1:], "rb") as file:
+            url = decode_text(file.read(URL_FILE_BYTES_MAX), allows_code_page=True).strip()
     except OSError as error:
         raise click.BadParameter(f"cannot read {value[1:]} ({error.strerror}): name a file that holds the URL") from error
     if "/" not in url:  # The content is not quoted, because the file may be that of a key.
@@ -366,7 +366,7 @@ class SenderType(click.ParamType[str]):
         try:
             # The shell does not expand a ~ that follows the @.
             with open(os.path.expanduser(path), "rb") as file:
-                return decode_leniently(file.read(KEY_FILE_BYTES_MAX)).strip()
+                return decode_text(file.read(KEY_FILE_BYTES_MAX), allows_code_page=True).strip()
         except OSError as error:
             # The name is not quoted, because it may be the key itself.
             self.fail(f"the key's file cannot be read ({error.strerror}): write @ and the path of a file", param, ctx)

@@ -20,7 +20,7 @@ from primitives.settings.table import SETTINGS
 from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
 from primitives.support.json_files import UNUSABLE, read_json
-from primitives.support.texts import decode_text, read_text
+from primitives.support.texts import read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options, limit_options
@@ -468,7 +468,7 @@ def read_copied(layout: Layout) -> Options:
     node = nodes[0]
     try:
         genesis = read_json(layout.genesis)
-        settings = parse_config(decode_text(layout.config(node).read_bytes()))
+        settings = parse_config(read_text(layout.config(node)))
         hosted = len(read_json(layout.node(node) / settings["validator_keys"]))
         parameters = genesis["parameters"]
         count = len(genesis["validators"]) // hosted

@@ -12,7 +12,7 @@ from pydantic import BeforeValidator, Field, ValidationError, model_validator
 from consensus.economy.years import Scenario
 from primitives.economy import BP, EconomyRules, Policy
 from primitives.errors import InvalidConfig
-from primitives.support.texts import decode_text
+from primitives.support.texts import read_text
 
 OPTION = "--policy"
 POLICIES_MAX = 8
@@ -58,7 +58,7 @@ def read_policies(path: Path | None) -> dict[str, Scenario]:
     if path.stat().st_size > FILE_BYTES_MAX:
         raise InvalidConfig(OPTION, f"{path} has over {FILE_BYTES_MAX} bytes: that is too large for a policy file, so check the path")
     try:
-        tables = tomllib.loads(decode_text(path.read_bytes()))
+        tables = tomllib.loads(read_text(path))
     except (ValueError, RecursionError) as error:
         raise InvalidConfig(OPTION, f"{path} is not TOML: {error}") from error
     if not 1 <= len(tables) <= POLICIES_MAX:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from primitives.support.texts import decode_text
 from shardnet.client.endpoints import HIDDEN, public_url
 
 _KEY = re.compile(r"\b(?:0x)?([0-9a-fA-F]{64})\b")
@@ -39,7 +40,7 @@ def without_secrets(text: str, values: Iterable[str], folder: Path) -> str:
     for path in (each / ".env" for each in (folder, *folder.parents)):
         with suppress(OSError):
             if path.is_file():
-                sources.append(path.read_text(errors="replace"))
+                sources.append(decode_text(path.read_bytes(), allows_code_page=True))
     source = "\n".join(sources)
     numbers = [*(int(key, 16) for key in _KEY.findall(source)), *map(int, _DECIMAL_KEY.findall(source))]
     keys = [number for number in numbers if _KEY_MIN <= number < _KEY_LIMIT]

@@ -16,7 +16,7 @@ from node.hosting.dumps import dumped_block
 from primitives.errors import InvalidConfig
 from primitives.genesis import GenesisAccount
 from primitives.support.json_depth import count_values
-from primitives.support.texts import decode_leniently
+from primitives.support.texts import decode_text
 from shardnet.cluster.accounts.alloc import FORM, Pairs, decode_json, unique_fields
 from shardnet.cluster.accounts.alloc_account import parse_account
 from shardnet.cluster.accounts.entries import ADDRESS, UnreadableEntry
@@ -60,7 +60,7 @@ def _document(content: bytes) -> tuple[str, object]:
     if content.startswith(b"\x1f\x8b"):
         text = _decompress(content)
         return text, _json(text)
-    text = decode_leniently(content)
+    text = decode_text(content, allows_code_page=True)
     dump = _HEX_DUMP.fullmatch(text.strip())
     if dump is None:
         document = _json(text)
@@ -82,7 +82,7 @@ def _decompress(content: bytes | str) -> str:
         raise UnreadableEntry("the compressed state", "is damaged or cut off: save it again") from None
     if len(plain) > FILE_BYTES_MAX:
         raise UnreadableEntry("the compressed state", f"expands to over {FILE_BYTES_MAX:,} bytes: {_SHRINK}")
-    return decode_leniently(plain)
+    return decode_text(plain, allows_code_page=True)
 
 
 def _json(text: str) -> object:

@@ -12,7 +12,8 @@ from primitives.errors import InvalidConfig
 from primitives.genesis import ACCOUNTS_MAX
 from primitives.settings.phrases import resembles_phrase
 from primitives.settings.public_phrases import public_addresses
-from primitives.support.texts import decode_leniently
+from primitives.support.tables import Table
+from primitives.support.texts import decode_text
 from shardnet.client.format import with_checksum
 from shardnet.cluster.accounts.alloc import read_alloc
 from shardnet.cluster.accounts.entries import FundingEntry, UnreadableEntry
@@ -24,14 +25,16 @@ FUNDED_MAX = ACCOUNTS_MAX - 100
 """Leaves room in the genesis for the test accounts, the faucet and the predeployed contracts."""
 RESERVED_BELOW = 2**16
 """Precompiles and system contracts have addresses below this number."""
-_WORKBOOK_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 
 
 def read_funding(path: Path) -> dict[str, int]:
     """Return the file's balances in wei, by lower-case address. Raise `InvalidConfig` if it is unreadable or has an invalid entry."""
-    text = _read(path)
+    content = read_bounded(path, OPTION, FILE_BYTES_MAX, "name a text or CSV file with one address per line")
+    table = Table(path, OPTION, "the line address,coins")
+    table.reject_archive(content)
+    text = decode_text(content, allows_code_page=True)
     try:
-        funded = _balances(read_alloc(text) if text.lstrip().startswith(("{", "[")) else read_table(text))
+        funded = _balances(read_alloc(text) if text.lstrip().startswith(("{", "[")) else read_table(table, text))
     except UnreadableEntry as error:
         raise InvalidConfig(OPTION, f"{error.place} of {path} {error.problem}") from None
     if not 1 <= len(funded) <= FUNDED_MAX:
@@ -72,10 +75,3 @@ def read_bounded(path: Path, option: str, bytes_max: int, remedy: str) -> bytes:
     if len(content) > bytes_max:
         raise InvalidConfig(option, f"cannot read {path} (it has over {bytes_max:,} bytes): {remedy}")
     return content
-
-
-def _read(path: Path) -> str:
-    content = read_bounded(path, OPTION, FILE_BYTES_MAX, "name a text or CSV file with one address per line")
-    if content.startswith(_WORKBOOK_SIGNATURES):
-        raise InvalidConfig(OPTION, f"{path} is a workbook or an archive: save the list as CSV")
-    return decode_leniently(content)

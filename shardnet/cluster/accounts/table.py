@@ -1,4 +1,4 @@
-"""Reads funded accounts from a typed list or a spreadsheet's CSV file.
+"""Finds the funded accounts in a typed list, or in the rows that `primitives.support.tables` reads from a CSV file.
 
 Without a header, a line has an address and optionally its amount. With one, the columns may have any order, and others are ignored.
 A cell that may be an amount is never ignored in favour of the default, and a line that may be an account is never skipped as a title.
@@ -6,15 +6,14 @@ A cell that may be an amount is never ignored in favour of the default, and a li
 
 from __future__ import annotations
 
-import csv
 import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from primitives.dev_accounts import COIN
+from primitives.support.tables import HEADER_CHARACTERS_MAX, Row, Table, split_line
 from shardnet.cluster.accounts.entries import ADDRESS, UNITS, FundingEntry, UnreadableEntry, parse_wei
 
-HEADER_CHARACTERS_MAX = 4096
 _QUOTES = "\"'\u2018\u2019\u201c\u201d"
 _INVISIBLE = dict.fromkeys(map(ord, "\ufeff\u200b\u200e\u200f\x1a"))
 _ADDRESS_NAMES = ({"address", "addresses", "addr", "adresse"}, {"account", "accounts", "wallet", "wallets", "recipient"})
@@ -39,15 +38,16 @@ class _Row(NamedTuple):
 class _Header(NamedTuple):
     line: int
     delimiter: str
+    cells: list[str]
     names: list[set[str]]
     """The words in each column's name."""
 
 
-def read_table(text: str) -> Iterator[FundingEntry]:
-    """Yield the accounts of a list or a table. Raise `UnreadableEntry` for a line that is malformed or ambiguous."""
+def read_table(table: Table, text: str) -> Iterator[FundingEntry]:
+    """Yield the accounts in the `text` of a table. Raise `UnreadableEntry` or `InvalidConfig` for a malformed or ambiguous line."""
     lines = _COUNTER_SIGN.sub("no", text.translate(_INVISIBLE), count=1).splitlines()
     header = _find_header(lines)
-    rows = list(_plain_rows(lines) if header is None else _named_rows(lines, header))
+    rows = list(_plain_rows(lines) if header is None else _named_rows(table, lines, header))
     # Spreadsheets write semicolons in the countries where a point groups thousands.
     points_may_group = any(row.has_semicolon or re.search(r",[0-9]+(?![0-9.,])|\..*\.", row.amount) for row in rows)
     for row in rows:
@@ -89,15 +89,15 @@ def _find_header(lines: list[str]) -> _Header | None:
         return None
     unquoted = re.sub(r'"[^"]*"', "", line.partition("#")[0].strip())
     delimiter = next((each for each in ";\t," if each in unquoted), " ")
-    line = re.sub(r"(?<=[a-z]{2})(?=[A-Z])", "_", line).lower()
-    cells = next(csv.reader([line.partition(" # ")[0].strip(" ")], delimiter=delimiter, skipinitialspace=True))
-    names = [set(re.findall(r"[^\W_]+|[$%\u20ac\u00a3]", cell)) for cell in cells]
+    cells = split_line(line.partition(" # ")[0].strip(" "), delimiter)
+    spaced = (re.sub(r"(?<=[a-z]{2})(?=[A-Z])", "_", cell).lower() for cell in cells)
+    names = [set(re.findall(r"[^\W_]+|[$%\u20ac\u00a3]", cell)) for cell in spaced]
     if delimiter == " ":
         # Names may have spaces too. They can only be those of the address and then of one further column.
         after_address = next((column + 1 for column, words in enumerate(names) if "address" in words), len(names))
         split = next((column for column, words in enumerate(names) if column and words & _AMOUNT_NAMES), after_address)
         names = [set().union(*part) for part in (names[:split], names[split:]) if part]
-    return _Header(last, delimiter, names) if any(words & known for words in names for known in _ADDRESS_NAMES) else None
+    return _Header(last, delimiter, cells, names) if any(words & known for words in names for known in _ADDRESS_NAMES) else None
 
 
 def _columns(header: _Header) -> tuple[int, int | None, int]:
@@ -118,7 +118,7 @@ def _columns(header: _Header) -> tuple[int, int | None, int]:
     return addresses[0], amounts[0] if amounts else None, max(units, default=COIN)
 
 
-def _named_rows(lines: list[str], header: _Header) -> Iterator[_Row]:
+def _named_rows(table: Table, lines: list[str], header: _Header) -> Iterator[_Row]:
     address_at, amount_at, unit_wei = _columns(header)
     titles = [*(line.partition("#")[0] for line in lines[: header.line - 1]), lines[header.line - 1]]
     if unit_wei == COIN and any(re.search(r"(?i)\bg?wei\b", title) for title in titles):
@@ -130,11 +130,9 @@ def _named_rows(lines: list[str], header: _Header) -> Iterator[_Row]:
             yield row._replace(unit_wei=unit_wei)
         return
     names = header.names
-    for place, cells in _records(lines, header):
+    for place, cells in _records(table, lines, header):
         if address_at >= len(cells) or not ADDRESS.fullmatch(cells[address_at]):
             raise UnreadableEntry(place, f"{_MALFORMED}, in the columns of the header")
-        if any(cells[len(names) :]):
-            raise UnreadableEntry(place, "has more cells than the header: name every column, and write amounts like 1500 or 1.5")
         numbers = {at for at, cell in enumerate(cells) if at != address_at and _NUMBER.match(cell)}
         if amount_at is None or amount_at >= len(cells):
             if any(not names[at] & _COUNTER_NAMES and (at or names[at]) for at in numbers):
@@ -148,18 +146,12 @@ def _named_rows(lines: list[str], header: _Header) -> Iterator[_Row]:
         yield _Row(place, cells[address_at], cells[amount_at], unit_wei, header.delimiter == ";")
 
 
-def _records(lines: list[str], header: _Header) -> Iterator[tuple[str, list[str]]]:
+def _records(table: Table, lines: list[str], header: _Header) -> Iterator[tuple[str, list[str]]]:
     """Yield the position and the cells of each row below the header that is neither empty nor a comment."""
-    body = ("\n" if re.match(r" *#(?![0-9]+[,;\t])", line) else line.rstrip(" ") + "\n" for line in lines[header.line :])
-    reader = csv.reader(body, delimiter=header.delimiter, skipinitialspace=True, strict=True)
-    number = header.line + 1
-    try:
-        for record in reader:
-            if any(cells := [cell.partition(" #")[0].strip().strip(_QUOTES) for cell in record]):
-                yield f"line {number}", cells
-            number = header.line + reader.line_num + 1
-    except csv.Error:
-        raise UnreadableEntry(f"line {number}", "is not valid CSV: close each quote at the end of its cell") from None
+    body = ("" if re.match(r" *#(?![0-9]+[,;\t])", line) else line for line in lines[header.line :])
+    for row in table.rows_below(Row(header.line, header.cells), header.delimiter, body):
+        if any(cells := [cell.partition(" #")[0].strip().strip(_QUOTES) for cell in row.cells]):
+            yield f"line {row.line}", cells
 
 
 def _split_amount(place: str) -> UnreadableEntry:

@@ -16,6 +16,7 @@ from consensus.beacon.seats import sizes, tolerated
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis, GenesisAccount
 from primitives.settings.config_text import parse_config
+from primitives.support.texts import read_text
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.stored import Accounts, write_accounts
 from shardnet.cluster.generation.files import write_network
@@ -63,7 +64,7 @@ def write_manifests(
         hosts = [f"{_pod(node)}.{NAME}" for node in range(options.nodes)]
         genesis = write_network(layout.folder, options, hosts, accounts=accounts, alloc=alloc)
         key_files = (*_KEY_FILES, Layout.FAUCET_KEY) if layout.faucet_key(0).exists() else _KEY_FILES
-        config = {"genesis.json": layout.genesis.read_text()}
+        config = {"genesis.json": read_text(layout.genesis)}
         config |= {f"{_pod(node)}.toml": _settings(layout, options, node) for node in range(options.nodes)}
         secrets = {f"{_pod(node)}.{name}": (layout.node(node) / name).read_bytes() for node in range(options.nodes) for name in key_files}
     for values in (config, secrets):
@@ -95,7 +96,7 @@ def _pod(node: int) -> str:
 
 def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
-    settings = parse_config(layout.config(node).read_text())
+    settings = parse_config(read_text(layout.config(node)))
     del settings["allowed_hosts"]  # The container's variable has the names, because some depend on the namespace.
     key_file, validators_file = _KEY_FILES
     if "faucet_key" in settings:

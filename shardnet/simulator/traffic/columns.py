@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from shardnet.simulator.traffic.tables import Row, Table, column_name, is_address
+from primitives.support.tables import Row, Table, column_name, is_address
 
 _FROM = ("from", "fromaddress")
 _TO = ("to", "toaddress")

@@ -7,7 +7,7 @@ from collections.abc import Container, Iterator
 from itertools import chain
 from pathlib import Path
 
-from shardnet.simulator.traffic.tables import SHOWN_CHARACTERS_MAX, Row, Table, column_name, is_address
+from primitives.support.tables import SHOWN_CHARACTERS_MAX, Row, Table, column_name, is_address
 
 _ADDRESS = ("address", "account")
 _SHARD = ("shard", "home")

@@ -10,8 +10,8 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import NamedTuple
 
+from primitives.support.tables import Row, Table
 from shardnet.simulator.traffic.columns import Columns, Entry, is_header, is_other_start
-from shardnet.simulator.traffic.tables import Row, Table
 
 WHOLE_FILE_ROWS_MAX = 100_000
 """Number of rows above which the user must say how many to replay. A run's time and memory grow with them."""

@@ -7,7 +7,8 @@ from collections import Counter
 import pytest
 
 from primitives.errors import InvalidConfig
-from shardnet.simulator.traffic import tables, trace
+from primitives.support import tables
+from shardnet.simulator.traffic import trace
 from shardnet.simulator.traffic.generated import generate_traffic
 from shardnet.simulator.traffic.homes import home_by_hash, read_homes
 from shardnet.simulator.traffic.trace import Traffic, read_trace

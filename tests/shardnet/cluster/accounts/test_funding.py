@@ -54,6 +54,7 @@ def test_released_forms_keep_their_meaning(read, text, wei):
         ('@,"1,000.5"', 10_005 * COIN // 10),
         ("@;1.000,5", 10_005 * COIN // 10),
         ("@ 1\u202f000 ETH", 1000 * COIN),
+        ("address,coins\naddress,coins\n@,5", 5 * COIN),
         ("@;1 000", 1000 * COIN),
         ("#,address,wei\n1,@,5", 5),
         ('"#";"Name";"Address"\n"1";"Fay";"@"', DEFAULT),
@@ -76,6 +77,17 @@ def test_saved_forms_are_read(read, text, wei):
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "cp1252"])
 def test_encodings(read, encoding):
     assert read("Name;Address;Coins\r\nZoë;@;5\r\n", encoding) == {FRIEND: 5 * COIN}
+
+
+@pytest.mark.parametrize(("line", "encoding"), [("é;@;1\xa0000", "cp1252"), ("Иван;@;1\xa0000", "cp1251"), ("ソ、田;@;1000", "cp932")])
+def test_letters_of_a_code_page_do_not_change_an_amount(read, line, encoding):
+    assert read(f"Name;Address;Coins\r\n{line}\r\n", encoding) == {FRIEND: 1000 * COIN}
+
+
+@pytest.mark.parametrize("text", ["address;balance (€)\n@;5", "@;5 €", "@ £5"])
+def test_currency_in_a_code_page_is_not_taken_for_coins(read, text):
+    with pytest.raises(InvalidConfig):
+        read(text, "cp1252")
 
 
 @pytest.mark.parametrize(
@@ -108,11 +120,12 @@ def test_encodings(read, encoding):
         ("@,#N/A", "spreadsheet's error"),
         (f"account {OTHER[:-1]}\n@", "line 1 .* malformed"),
         (f'address,name\n@,"Fay\n{OTHER},Gil', "line 2 .* not valid CSV"),
+        (f'address\tname\n@\t"Fay\n{OTHER}\tGil"', "line 2 .* encloses later rows"),
         ('{"@": 5}', "entry 1 .* malformed"),
         ('{"@": {"balance": "1"}, "@": {"balance": "2"}}', "already in entry 1"),
         ('{"@": {"balance": "1", "code": "0x00ff"}}', "only balances"),
         ("[" * 17, "nests deeper"),
-        ("PK\3\4", "save the list as CSV"),
+        ("PK\3\4", "save it as CSV"),
     ],
 )
 def test_ambiguous_or_broken_forms_are_refused_with_their_cause(read, text, cause):

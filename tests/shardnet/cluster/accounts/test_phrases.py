@@ -50,8 +50,13 @@ def test_every_language_keeps_its_accounts(language):
 
 @pytest.mark.parametrize(
     "content",
-    [PHRASE.encode("utf-16"), PHRASE.encode("utf-8-sig"), PHRASE.ljust(1024).encode() + b"\xff notes", f"{'#' * 1000}\n{PHRASE}".encode()],
-    ids=["utf-16", "mark", "padded", "long comment"],
+    [
+        PHRASE.encode("utf-16"),
+        PHRASE.encode("utf-8-sig"),
+        f"\u201c{PHRASE}\u201d # f\xfcr alle".encode("cp1252"),
+        f"{'#' * 1000}\n{PHRASE}".encode(),
+    ],
+    ids=["utf-16", "mark", "code page", "long comment"],
 )
 def test_files(tmp_path, content):
     (tmp_path / "phrase").write_bytes(content)

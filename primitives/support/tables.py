@@ -1,11 +1,14 @@
-"""Streams the rows of a CSV file of any size, whichever compression, encoding and separator it was saved with."""
+"""Reads the tables that users supply: traffic, homes and funded accounts.
+
+`Table.rows` streams a CSV file of any size, whichever compression, encoding and separator it was saved with. A format that finds its
+own header, because it also allows lists without columns, passes the remaining lines to `Table.rows_below`.
+"""
 
 from __future__ import annotations
 
 import csv
 import gzip
 import io
-import json
 import re
 import zlib
 from collections.abc import Callable, Generator, Iterable, Iterator
@@ -16,6 +19,7 @@ from pathlib import Path
 from typing import NamedTuple, TextIO
 
 from primitives.errors import InvalidConfig
+from primitives.support.texts import detect_encoding
 
 ROW_CHARACTERS_MAX = 16 * 1024 * 1024
 """Size limit of a row. ethereum-etl writes each transaction's whole call data."""
@@ -27,8 +31,9 @@ SHOWN_CHARACTERS_MAX = 50
 """Length of a cell that an error quotes."""
 _SEPARATORS = ",;\t| "
 _PADDING = " \t\r\n'\"\u00a0\u200b\u200e\u200f\u2018\u2019\u201c\u201d\ufeff\x1a"
+_START_BYTES = 4096
 _GZIP = b"\x1f\x8b"
-_ARCHIVES = (b"PK\x03\x04", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
+_ARCHIVES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
 _JSON = ('{"', "[{")
 _ADDRESS = re.compile(r"(?:(?:0|\\{1,2})[xX])?([0-9a-fA-F]{40})")
 """PostgreSQL writes bytes after a backslash and an x. Its text format doubles the backslash."""
@@ -63,7 +68,8 @@ def _is_spaced_table(words: list[str]) -> bool:
     return re.search(r"(?i)\bfrom .+ to\b", " ".join(words)) is None and not has_other_separator
 
 
-def _split(line: str, separator: str) -> list[str]:
+def split_line(line: str, separator: str) -> list[str]:
+    """Return the cells of one line, without their quotes and padding."""
     return [cell.strip(_PADDING) for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True))]
 
 
@@ -108,31 +114,41 @@ class Table:
 
         If the data starts without such a row, start at the first one until then for which `is_other` is true.
         """
-        csv.field_size_limit(ROW_CHARACTERS_MAX)
         try:
             with ExitStack() as files:
                 text = iter(partial(self._open(files).readline, ROW_CHARACTERS_MAX + 1), "")
                 first, separator, read_ahead = self._find_first(self._lines(text), is_first, is_other)
                 yield Row(self._line, first)
                 is_data = not is_first(first) and any(map(is_address, first))
-                yield from self._parse(self._lines(chain(read_ahead, text)), first, separator, is_data=is_data)
+                yield from self.rows_below(Row(self._line, first), separator, chain(read_ahead, text), is_data=is_data)
         except (EOFError, zlib.error, gzip.BadGzipFile):
             raise self.error(f"is damaged or cut off after line {self._line}: download or compress it again") from None
         except OSError as error:
             raise self.error(f"cannot be read ({error.strerror}): name a CSV file") from None
+
+    def rows_below(self, first: Row, separator: str, lines: Iterable[str], *, is_data: bool = False) -> Iterator[Row]:
+        """Yield the rows that are not empty in the `lines` after the row `first`, which is the header unless `is_data` is set."""
+        csv.field_size_limit(ROW_CHARACTERS_MAX)
+        self._line = first.line
+        try:
+            yield from self._parse(self._lines(lines), first.cells, separator, is_data=is_data)
         except csv.Error:
             raise self.error("is not valid CSV: close each quote at the end of its cell", self._row_line) from None
+
+    def reject_archive(self, start: bytes) -> None:
+        """Raise `InvalidConfig` if the file starts like a workbook, an archive or another binary format."""
+        if start.startswith(_ARCHIVES):
+            raise self.error("is a workbook, an archive or a binary table: unpack it, or save it as CSV")
 
     def _open(self, files: ExitStack) -> TextIO:
         """Open the file without seeking, so that it may be a pipe."""
         binary: io.BufferedReader | gzip.GzipFile = files.enter_context(self._path.open("rb"))
         if binary.peek(2).startswith(_GZIP):
             binary = files.enter_context(gzip.GzipFile(fileobj=binary))
-        start = binary.peek(8)
-        if start.startswith(_ARCHIVES):
-            raise self.error("is an archive or a binary table: unpack it, or save it as CSV")
+        start = binary.peek(_START_BYTES)
+        self.reject_archive(start)
         # All cells that are used must be ASCII, so other columns may have any encoding.
-        return files.enter_context(io.TextIOWrapper(binary, encoding=json.detect_encoding(start), errors="replace"))
+        return files.enter_context(io.TextIOWrapper(binary, encoding=detect_encoding(start, allows_code_page=True), errors="replace"))
 
     def _lines(self, text: Iterable[str]) -> Iterator[str]:
         for line in text:
@@ -182,7 +198,7 @@ class Table:
                 problem = self.error(f"is too long for a header: start the file with {self._header}", self._line)
                 break
             for separator in _SEPARATORS:
-                cells = _split(line, separator)
+                cells = split_line(line, separator)
                 if is_first(cells) and (separator != " " or _is_spaced_table(cells)):
                     self._set_titles(seen[:-1], separator)
                     return cells, separator, []
@@ -194,11 +210,11 @@ class Table:
             self._start_row()
         for number, line in enumerate(seen, 1):
             for separator in _SEPARATORS.strip(" "):  # The words of a title are not columns.
-                if is_other(cells := _split(line, separator)):
+                if is_other(cells := split_line(line, separator)):
                     self._line = number
                     self._set_titles(seen[: number - 1], separator)
                     return cells, separator, seen[number:]
         raise problem
 
     def _set_titles(self, lines: list[str], separator: str) -> None:
-        self.titles = [Row(number, _split(line, separator)) for number, line in enumerate(lines, 1)]
+        self.titles = [Row(number, split_line(line, separator)) for number, line in enumerate(lines, 1)]
