@@ -1,12 +1,56 @@
-"""The block at which a state dump was taken. Loading its accounts does not move a chain to that block."""
+"""Unwraps the file of a state dump, and finds the block at which it was taken. Loading its accounts does not move a chain there."""
 
 from __future__ import annotations
 
+import gzip
+import io
 import re
+import zlib
 
 import msgspec
 
+from primitives.support.texts import decode_text
+
 _NUMBER = re.compile(r"0[xX][0-9a-fA-F]{1,64}|[1-9][0-9]{0,19}")
+_HEX = r"(?:0x)?(1f8b[0-9a-f]*+)"
+_ENVELOPE_FIELD = r'\s*"(?:jsonrpc|id)"\s*:\s*(?:"[^"]*"|[\w.-]+)\s*'
+_HEX_DUMP = re.compile(rf'\s*+"?{_HEX}"?\s*', re.IGNORECASE)
+_RESPONSE = re.compile(
+    rf'\s*+\{{(?:{_ENVELOPE_FIELD},){{0,2}}\s*"result"\s*:\s*"{_HEX}"\s*(?:,{_ENVELOPE_FIELD}){{0,2}}\}}\s*', re.IGNORECASE
+)
+_CHUNK_BYTES = 1024 * 1024
+
+
+class OversizedDump(ValueError):
+    """A dump has more bytes than its reader allows."""
+
+
+def read_within(file: io.BufferedIOBase, bytes_max: int) -> bytes:
+    """Return the rest of a stream, or raise `OversizedDump`. One large read would reserve memory for the whole limit."""
+    content = io.BytesIO()
+    while chunk := file.read(_CHUNK_BYTES):
+        content.write(chunk)
+        if content.tell() > bytes_max:
+            raise OversizedDump
+    return content.getvalue()
+
+
+def unwrap_dump(content: bytes, bytes_max: int) -> str:
+    """Return the JSON text in a dump's file. It may be gzipped, and then also in hex, as `anvil_dumpState` returns it.
+
+    Raise `OversizedDump` if it expands to over `bytes_max`, and `ValueError` if its compression is damaged.
+    """
+    if not content.startswith(b"\x1f\x8b"):
+        text = decode_text(content, allows_code_page=True)
+        packed = _HEX_DUMP.fullmatch(text) or _RESPONSE.fullmatch(text)
+        if packed is None:
+            return text
+        content = bytes.fromhex(packed[1])
+    try:
+        with gzip.GzipFile(fileobj=io.BytesIO(content)) as file:
+            return decode_text(read_within(file, bytes_max), allows_code_page=True)
+    except (OSError, EOFError, zlib.error) as error:
+        raise ValueError("the compressed state is damaged") from error
 
 
 class _Header(msgspec.Struct):

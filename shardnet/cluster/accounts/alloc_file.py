@@ -5,19 +5,14 @@ geth, forge and anvil all write an object that maps addresses to accounts. They 
 
 from __future__ import annotations
 
-import gzip
-import io
-import re
-import zlib
 from pathlib import Path
 from typing import NamedTuple
 
-from node.hosting.dumps import dumped_block
+from node.hosting.dumps import OversizedDump, dumped_block, unwrap_dump
 from primitives.errors import InvalidConfig
 from primitives.genesis import GenesisAccount
 from primitives.support.json_depth import count_values
-from primitives.support.texts import decode_text
-from shardnet.cluster.accounts.alloc import FORM, Pairs, decode_json, unique_fields
+from shardnet.cluster.accounts.alloc import FORM, Pairs, decode_json
 from shardnet.cluster.accounts.alloc_account import parse_account
 from shardnet.cluster.accounts.entries import ADDRESS, UnreadableEntry
 from shardnet.cluster.accounts.funding import checked_address, read_bounded
@@ -32,7 +27,6 @@ ENTRIES_MAX = 50_000
 """Limit on accounts and storage slots together. Every shard builds its genesis state from them before the node is ready."""
 TOTAL_CODE_BYTES_MAX = 8 * 1024 * 1024
 """With `ENTRIES_MAX`, this keeps the genesis file below its size limit."""
-_HEX_DUMP = re.compile(r'"?(?:0x)?(1f8b[0-9a-f]*)"?', re.IGNORECASE)
 _SHRINK = "keep only the accounts that you need, without blocks and transactions"
 
 
@@ -56,33 +50,19 @@ def read_alloc_file(path: Path) -> AllocFile:
 
 
 def _document(content: bytes) -> tuple[str, object]:
-    """Return the text and value of JSON that may be compressed. `anvil_dumpState` returns it so, in hex, inside a JSON-RPC response."""
-    if content.startswith(b"\x1f\x8b"):
-        text = _decompress(content)
-        return text, _json(text)
-    text = decode_text(content, allows_code_page=True)
-    dump = _HEX_DUMP.fullmatch(text.strip())
-    if dump is None:
-        document = _json(text)
-        result = dict(document).get("result") if isinstance(document, tuple) else None
-        if not isinstance(result, str) or (dump := _HEX_DUMP.fullmatch(result)) is None:
-            return text, document
-        assert isinstance(document, tuple)
-        if unique_fields("the JSON", document).keys() - {"jsonrpc", "id", "result"}:
-            raise UnreadableEntry("the JSON", "has more than a JSON-RPC response: keep only its result")
-    text = _decompress(dump[1])
-    return text, _json(text)
-
-
-def _decompress(content: bytes | str) -> str:
+    """Return the text and the value of the JSON in a file."""
     try:
-        with gzip.open(io.BytesIO(bytes.fromhex(content) if isinstance(content, str) else content)) as file:
-            plain = file.read(FILE_BYTES_MAX + 1)
-    except (OSError, EOFError, ValueError, zlib.error):
+        text = unwrap_dump(content, FILE_BYTES_MAX)
+    except OversizedDump:
+        raise UnreadableEntry("the compressed state", f"expands to over {FILE_BYTES_MAX:,} bytes: {_SHRINK}") from None
+    except ValueError:
         raise UnreadableEntry("the compressed state", "is damaged or cut off: save it again") from None
-    if len(plain) > FILE_BYTES_MAX:
-        raise UnreadableEntry("the compressed state", f"expands to over {FILE_BYTES_MAX:,} bytes: {_SHRINK}")
-    return decode_text(plain, allows_code_page=True)
+    document = _json(text)
+    if isinstance(document, tuple) and any(
+        name == "result" and isinstance(value, str) and "1f8b" in value[:6].lower() for name, value in document
+    ):
+        raise UnreadableEntry("the JSON", "has more than a JSON-RPC response: keep only its result")
+    return text, document
 
 
 def _json(text: str) -> object:

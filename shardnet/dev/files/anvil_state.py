@@ -16,7 +16,7 @@ import msgspec
 from node.rpc.methods.dev.state_dump import STATE_NESTING_MAX
 from primitives.genesis import parse_genesis
 from primitives.support.json_depth import exceeds_depth
-from shardnet.dev.files.dump_file import CHAINS_FIELD, back_up_foreign, encode_dump, is_foreign
+from shardnet.dev.files.dump_file import CHAINS_FIELD, back_up_foreign, encode_dump, is_foreign, read_dump, read_open_dump
 from shardnet.dev.files.state_file import SavedState, StateFile, encode_state
 from shardnet.dev.rules import DevGenesis, with_dev_rules
 
@@ -53,15 +53,15 @@ def _saved_chains(text: bytes) -> bytes:
 def has_chains(path: Path) -> bool:
     """Return whether `shardnet-anvil --state` resumes saved chains from `path`, instead of starting new ones."""
     try:
-        return path.is_file() and bool(_saved_chains(path.read_bytes()))
-    except OSError:
+        return path.is_file() and bool(_saved_chains(read_dump(path, "--state")))
+    except (OSError, ValueError):
         return False
 
 
 def describe_lost_history(path: Path) -> str | None:
     """Return the warning for a dump from which --state loads only the accounts, although it holds more. Return None for other files."""
     try:
-        text = path.read_bytes() if path.is_file() else b""
+        text = read_dump(path, "--state") if path.is_file() else b""
         if not is_foreign(text) or exceeds_depth(text, STATE_NESTING_MAX) or _saved_chains(text):
             return None
         msgspec.json.decode(text, type=_Dump)
@@ -85,7 +85,11 @@ class AnvilStateFile(StateFile):
         """True if the file holds the chains that are running, so that a save overwrites nothing else."""
 
     def _open(self) -> BinaryIO:
-        state = _saved_chains(self.lock().read())
+        file = self.lock()
+        try:
+            state = _saved_chains(read_open_dump(file, self._name, self._option))
+        except ValueError:
+            state = b""  # Loading the accounts reports the damage.
         self._is_own = bool(state)
         return io.BytesIO(state)
 

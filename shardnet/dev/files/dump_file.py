@@ -6,15 +6,17 @@ The size limits of the JSON-RPC methods do not apply to them, so that every file
 from __future__ import annotations
 
 import gzip
+import io
+import os
 import shutil
 import time
 from pathlib import Path
 
 import trio
 
-from node.hosting.dumps import dumped_block
+from node.hosting.dumps import OversizedDump, dumped_block, read_within, unwrap_dump
 from node.rpc.errors import RpcError
-from node.rpc.methods.dev.state_dump import parse_dump, unpack_dump
+from node.rpc.methods.dev.state_dump import parse_dump
 from primitives.errors import InvalidControl, InvalidQuery, OriginFailed, StartupRefused, StorageFailed
 from primitives.genesis import Genesis
 from shard.engines import DEFAULT_ENGINE, make_engine
@@ -28,6 +30,29 @@ from shardnet.dev.network import DevNetwork
 _OWN_START = b'{"block":null,'
 CHAINS_FIELD = b'"shardnet"'
 """The JSON key under which `shardnet-anvil --state` adds its chains to a dump."""
+FILE_BYTES_MAX = 1024**3
+"""Size limit of a dump, also after decompression. It does not apply to a file that shardnet has saved."""
+
+
+def read_dump(path: Path, option: str) -> bytes:
+    """Return the JSON in a dump's file, as UTF-8. Raise StartupRefused if it is too large, and OSError or ValueError if it is unreadable."""
+    with path.open("rb") as file:
+        return read_open_dump(file, path, option)
+
+
+def read_open_dump(file: io.BufferedReader, path: Path, option: str) -> bytes:
+    """Return the JSON in the open file at `path`, as `read_dump` does."""
+    size = os.fstat(file.fileno()).st_size  # 0 for a pipe
+    remedy = f"give {option} a dump with only the accounts that you need, without blocks and transactions"
+    try:
+        bytes_max = max(size, FILE_BYTES_MAX) if file.peek(len(_OWN_START)).startswith(_OWN_START) else FILE_BYTES_MAX
+        if size > bytes_max:
+            raise OversizedDump
+        return unwrap_dump(read_within(file, bytes_max), FILE_BYTES_MAX).encode()
+    except OversizedDump:
+        raise StartupRefused(f"{path} holds over {FILE_BYTES_MAX:,} bytes: {remedy}") from None
+    except MemoryError:
+        raise StartupRefused(f"{path} does not fit into memory: {remedy}") from None
 
 
 async def load_dump(network: DevNetwork, path: Path, option: str = "--load-state") -> int:
@@ -37,12 +62,12 @@ async def load_dump(network: DevNetwork, path: Path, option: str = "--load-state
     """
     try:
         # An empty file is left by a network that was killed before its first save.
-        text = await trio.Path(path).read_bytes() or b'{"accounts": {}}'
+        text = await trio.to_thread.run_sync(read_dump, path, option) or b'{"accounts": {}}'
         operations = parse_dump(text, network.genesis.parameters.rules, is_limited=False)
         await network.backend.controls.load(0, operations)
     except OSError as error:
         raise StartupRefused(f"{path} cannot be read ({error.strerror}): name another file with {option}") from error
-    except RpcError as error:
+    except (RpcError, ValueError) as error:
         if option == "--state":
             remedy = "restore it from a copy, or move it aside to start from genesis"
             raise StartupRefused(f"{path} is damaged, or is not a state file: {remedy}") from error
@@ -53,7 +78,7 @@ async def load_dump(network: DevNetwork, path: Path, option: str = "--load-state
         raise StartupRefused(f"{path} cannot be loaded, because {error.message}: correct that account in the file") from error
     if not any(operation.code for operation in operations):
         return 0
-    return dumped_block(unpack_dump(text))
+    return dumped_block(text)
 
 
 def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[bytes, bytes]) -> bytes:

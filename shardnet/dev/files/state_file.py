@@ -8,6 +8,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from io import BufferedReader
 from itertools import combinations
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -186,7 +187,7 @@ class StateFile:
                 raise StartupRefused(f"{self._name} exceeds the limit of {size_max} bytes when decompressed: {self._remedy}")
         return contents
 
-    def lock(self) -> BinaryIO:
+    def lock(self) -> BufferedReader:
         """Open and lock the file. A missing file is created first, so that it can be locked against another new network."""
         is_new = not self._path.exists()
         if not is_new and not self._path.is_file():
