@@ -56,7 +56,7 @@ from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
 from benchmarks.zk import measure_channel, measure_rollup, measure_zk
 from shardnet.cli.main import CONTEXT_SETTINGS, run_and_exit
-from shardnet.cli.option_types import FloatRange
+from shardnet.cli.option_types import FloatRange, UserPath
 from shardnet.cluster.layout import Options
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
@@ -138,7 +138,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--share", multiple=True, type=click.Choice(SHARES), help="For cross-shard: percent that cross; may be repeated.")
 @click.option("--seconds", type=FloatRange(5, 600), default=SECONDS, show_default=True, help="For cross-shard: length of each run.")
 @rules_options
-@click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
+@click.option("--out", type=UserPath(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
 def main(
     names: tuple[str, ...],

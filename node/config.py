@@ -18,6 +18,7 @@ from primitives.settings.retention import is_unlimited
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
 from primitives.support.json_files import parse_json
+from primitives.support.paths import setting_path, typed_path
 from primitives.support.texts import decode_text
 from primitives.upgrades import parse_version, version_name
 from shard.pool import PoolLimits
@@ -169,7 +170,14 @@ class NodeConfig(BaseModel):
     def _not_empty(cls, value: object) -> object:
         if value == "":
             raise ValueError("the path is empty: name a file or folder")
-        return value
+        return typed_path(value) if isinstance(value, str) else value
+
+    @field_validator(*_PATH_LISTS, mode="before")
+    @classmethod
+    def _expand_homes(cls, value: object) -> object:
+        if not isinstance(value, list | tuple):
+            return value
+        return tuple(typed_path(each) if isinstance(each, str) else each for each in value)
 
     @field_validator("allow_origin", mode="before")
     @classmethod
@@ -237,10 +245,10 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
     settings = {} if path is None else _read(path)
     for name in _PATHS:
         if path is not None and isinstance(settings.get(name), str) and settings[name]:
-            settings[name] = path.parent.absolute() / str(settings[name])
+            settings[name] = setting_path(path.parent.absolute(), str(settings[name]))
     for name in _PATH_LISTS:
         if path is not None and isinstance(listed := settings.get(name), list):
-            settings[name] = [path.parent.absolute() / each if isinstance(each, str) else each for each in listed]
+            settings[name] = [setting_path(path.parent.absolute(), each) if isinstance(each, str) else each for each in listed]
     variables = _from_environment(environment)
     options = {name: value for name, value in (flags or {}).items() if value is not None}
     settings |= variables | options

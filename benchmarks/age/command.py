@@ -19,6 +19,7 @@ from benchmarks.age.run import Plan, compare
 from benchmarks.cluster import COMMAND
 from primitives.errors import InvalidConfig
 from shardnet.cli.main import CONTEXT_SETTINGS
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json
 
 BLOCKS_MIN = 2_000
@@ -29,8 +30,8 @@ BROWSERS = ("chromium", "chromium-browser", "google-chrome")
     epilog="Example: shardnet bench age --folder aged --only explorer", context_settings=CONTEXT_SETTINGS | {"show_default": True}
 )
 @click.option("--blocks", type=click.IntRange(BLOCKS_MIN), default=120_000, help="Blocks per chain of the old network.")
-@click.option("--folder", type=click.Path(file_okay=False, path_type=Path), help="Keep both networks here, or use those that it has.")
-@click.option("--python", type=click.Path(exists=True, dir_okay=False, executable=True), help="Measure this Python's shardnet instead.")
+@click.option("--folder", type=UserPath(file_okay=False, path_type=Path), help="Keep both networks here, or use those that it has.")
+@click.option("--python", type=UserPath(exists=True, dir_okay=False, executable=True), help="Measure this Python's shardnet instead.")
 @click.option("--only", default="", metavar="TEXT", show_default=False, help="Measure only the operations with this text in their name.")
 @as_json
 def age(blocks: int, folder: Path | None, python: str | None, only: str, as_json: bool) -> int:

@@ -24,6 +24,7 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.transactions.rlp import creation_address
 from shardnet.cli.main import CONTEXT_SETTINGS
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json
 from shardnet.client.rpc import Client
 from shardnet.client.sender import poll
@@ -56,7 +57,7 @@ MINE_ROUNDS_MAX = 15
 """Mining takes a hundred times as long as the other steps, so it gets fewer rounds."""
 MANY_BLOCKS = 1_000_000
 ALONE = Options(nodes=1, shards=1)
-PROGRAM = click.Path(exists=True, dir_okay=False, executable=True, path_type=Path)
+PROGRAM = UserPath(exists=True, dir_okay=False, executable=True, path_type=Path)
 RECEIVER = b"\x5c" * 20
 
 Step = Callable[[], object]

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig
+from shardnet.cli.option_types import UserPath
 
 
 def _check_path(_context: click.Context, _parameter: click.Parameter, path: Path | None) -> Path | None:
@@ -24,5 +25,5 @@ def _check_path(_context: click.Context, _parameter: click.Parameter, path: Path
 
 
 chart_option = click.option(
-    "--chart", type=click.Path(dir_okay=False, path_type=Path), callback=_check_path, metavar="FILE", help="Also draw the results as SVG."
+    "--chart", type=UserPath(dir_okay=False, path_type=Path), callback=_check_path, metavar="FILE", help="Also draw the results as SVG."
 )

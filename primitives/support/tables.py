@@ -31,7 +31,7 @@ SHOWN_CHARACTERS_MAX = 50
 """Length of a cell that an error quotes."""
 _SEPARATORS = ",;\t| "
 _PADDING = " \t\r\n'\"\u00a0\u200b\u200e\u200f\u2018\u2019\u201c\u201d\ufeff\x1a"
-_START_BYTES = 4096
+_START_BYTES = 512
 _GZIP = b"\x1f\x8b"
 _ARCHIVES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
 _JSON = ('{"', "[{")
@@ -145,10 +145,10 @@ class Table:
         binary: io.BufferedReader | gzip.GzipFile = files.enter_context(self._path.open("rb"))
         if binary.peek(2).startswith(_GZIP):
             binary = files.enter_context(gzip.GzipFile(fileobj=binary))
-        start = binary.peek(_START_BYTES)
+        start = binary.peek(_START_BYTES)[:_START_BYTES]
         self.reject_archive(start)
         # All cells that are used must be ASCII, so other columns may have any encoding.
-        return files.enter_context(io.TextIOWrapper(binary, encoding=detect_encoding(start, allows_code_page=True), errors="replace"))
+        return files.enter_context(io.TextIOWrapper(binary, encoding=detect_encoding(start), errors="replace"))
 
     def _lines(self, text: Iterable[str]) -> Iterator[str]:
         for line in text:

@@ -11,6 +11,7 @@ import click
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
 from primitives.evm.proxies import DELEGATION_PREFIX
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import stacked
 from shardnet.client.format import counted
 from shardnet.cluster.accounts.stored import Accounts
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 alloc_options = stacked(
     click.option(
         "--alloc",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=UserPath(dir_okay=False, path_type=Path),
         help="Accounts with code, nonces and storage for the genesis of every shard: geth's alloc, or anvil's state.",
     ),
     click.option(

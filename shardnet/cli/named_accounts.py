@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.support.paths import typed_path
 from primitives.support.texts import decode_text
 from shardnet.client.hints import DEFAULT_FOLDER
 from shardnet.client.rpc import Client
@@ -29,7 +30,7 @@ def read_mnemonic(text: str) -> str:
     if not text.startswith("@"):
         return text
     try:
-        with open(text[1:], "rb") as file:
+        with typed_path(text[1:]).open("rb") as file:
             content = file.read(MNEMONIC_BYTES_MAX + 1)
     except OSError as error:
         # The name is not quoted, because it may be the phrase itself.

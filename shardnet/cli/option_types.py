@@ -7,6 +7,8 @@ from typing import Any
 
 import click
 
+from primitives.support.paths import typed_path
+
 MAGNITUDE_MAX = 1e9
 """Bound of every real option. As seconds it is 31 years, which still converts to milliseconds and to a system timeout."""
 
@@ -20,6 +22,18 @@ class Host(click.types.StringParamType):
         except UnicodeError:
             self.fail(f"{value!r} is not a host name or address: write one like 127.0.0.1", param, ctx)
         return str(value)
+
+
+class UserPath(click.Path):  # noqa: TID251
+    """Option type for a path, which may start with `~`."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        return super().convert(expand_home(str(value)), param, ctx)
+
+
+def expand_home(text: str) -> str:
+    """Expand the `~` in a value that is either a path or a name. Return a value without one as it is."""
+    return str(typed_path(text)) if "~" in text else text
 
 
 class Float(click.types.FloatParamType):

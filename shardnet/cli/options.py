@@ -19,10 +19,11 @@ from primitives.forks import FORKS, OSAKA
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
 from primitives.rules import NEWEST
 from primitives.settings.message_limit import DEFAULTS_TEXT, check_messages
+from primitives.support.paths import typed_path
 from primitives.support.texts import decode_text, printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
-from shardnet.cli.option_types import Float
+from shardnet.cli.option_types import Float, UserPath
 from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.cli.url_shard import require_known_shard, take_url_shard
 from shardnet.client.format import with_checksum
@@ -43,7 +44,7 @@ def url_or_file(context: click.Context, parameter: click.Parameter, value: str |
     if value is None or not value.startswith("@"):
         return value
     try:
-        with open(value[1:], "rb") as file:
+        with typed_path(value[1:]).open("rb") as file:
             url = decode_text(file.read(URL_FILE_BYTES_MAX), allows_code_page=True).strip()
     except OSError as error:
         raise click.BadParameter(f"cannot read {value[1:]} ({error.strerror}): name a file that holds the URL") from error
@@ -61,7 +62,7 @@ as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 # The options that select a network are eager, because the numbers of test accounts in other options depend on it.
 data_dir = click.option(
     "--data-dir",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=UserPath(file_okay=False, path_type=Path),
     default=Path(".shardnet"),
     show_default=True,
     is_eager=True,
@@ -75,14 +76,12 @@ rpc = click.option(
     is_eager=True,
     help="JSON-RPC address of any shard (or @FILE), in place of a node of the folder.",
 )
-key_file = click.option(
-    "--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it."
-)
+key_file = click.option("--keys", type=UserPath(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it.")
 abi_paths = click.option(
     "--abi",
     "abi_paths",
     multiple=True,
-    type=click.Path(path_type=Path),
+    type=UserPath(path_type=Path),
     callback=lambda context, option, paths: tuple(map(_abi_path, paths)),
     metavar="PATH",
     help="File or folder with ABIs, or a library contract's name. May be repeated.  [default: the build folders, such as out/]",
@@ -91,7 +90,7 @@ compilers = click.option(
     "--compiler",
     "compilers",
     multiple=True,
-    type=click.Path(path_type=Path),
+    type=UserPath(path_type=Path),
     metavar="PATH",
     help="solc, or a folder of its versions, with which clients can verify contracts. May be repeated.",
 )
@@ -364,8 +363,7 @@ class SenderType(click.ParamType[str]):
 
     def _read(self, path: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
         try:
-            # The shell does not expand a ~ that follows the @.
-            with open(os.path.expanduser(path), "rb") as file:
+            with typed_path(path).open("rb") as file:
                 return decode_text(file.read(KEY_FILE_BYTES_MAX), allows_code_page=True).strip()
         except OSError as error:
             # The name is not quoted, because it may be the key itself.

@@ -20,6 +20,7 @@ from primitives.settings.table import SETTINGS
 from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
 from primitives.support.json_files import UNUSABLE, read_json
+from primitives.support.paths import setting_path
 from primitives.support.texts import read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import start_command, stop_command
@@ -327,7 +328,7 @@ class Layout:
     def configured_key(self, index: int) -> Path:
         """Return the path of the key that a node uses: its `node_key`, or else `node.key`."""
         with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
-            return self.node(index) / str(parse_config(read_text(self.config(index)))["node_key"])
+            return setting_path(self.node(index), str(parse_config(read_text(self.config(index)))["node_key"]))
         return self.node_key(index)
 
     def validator_keys(self, index: int) -> Path:
@@ -353,7 +354,7 @@ class Layout:
     def log(self, index: int) -> Path:
         """Return the path of a node's log: its `log_file`, or else `node.log`. Rotated files are named `node.log.1` and so on."""
         with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
-            return self.node(index) / str(parse_config(read_text(self.config(index)))["log_file"] or "node.log")
+            return setting_path(self.node(index), str(parse_config(read_text(self.config(index)))["log_file"] or "node.log"))
         return self.node(index) / "node.log"
 
     def output(self, index: int) -> Path:
@@ -469,7 +470,7 @@ def read_copied(layout: Layout) -> Options:
     try:
         genesis = read_json(layout.genesis)
         settings = parse_config(read_text(layout.config(node)))
-        hosted = len(read_json(layout.node(node) / settings["validator_keys"]))
+        hosted = len(read_json(setting_path(layout.node(node), settings["validator_keys"])))
         parameters = genesis["parameters"]
         count = len(genesis["validators"]) // hosted
         same = ("block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base")

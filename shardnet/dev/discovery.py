@@ -11,9 +11,11 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from primitives.support.paths import typed_path
+
 
 def _path() -> Path:
-    return Path(os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state"), "shardnet", "dev-url")
+    return typed_path(os.environ.get("XDG_STATE_HOME") or "~/.local/state") / "shardnet" / "dev-url"
 
 
 @contextmanager

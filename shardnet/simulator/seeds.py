@@ -19,6 +19,7 @@ from click.core import ParameterSource
 from primitives.errors import InvalidConfig, UserError
 from primitives.hashing import sha256
 from primitives.rules import NEWEST
+from primitives.support.paths import typed_path
 from primitives.support.python_release import check_python_release
 from primitives.support.texts import read_text
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
@@ -122,7 +123,7 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=60, show_default=True)
 @click.option("--faults", type=click.Choice(list(FAULTS)), default="standard", show_default=True)
 @click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
-@click.option("--record", type=click.Path(path_type=Path), help="Keeps progress; by default a file in build, such as build/seeds.txt.")
+@click.option("--record", type=typed_path, metavar="PATH", help="Keeps progress; by default a file in build, such as build/seeds.txt.")
 @click.option("--pruning", is_flag=True, help="Only the seeds whose networks prune.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold. Each seed draws its nodes and shards.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s. Each seed draws its nodes and shards.")

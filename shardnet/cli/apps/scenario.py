@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import InvalidConfig
+from primitives.support.paths import typed_path
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import timeout_option
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, key_option, on_network, open_client, print_json
 
 if TYPE_CHECKING:
@@ -24,7 +26,7 @@ if TYPE_CHECKING:
     from shardnet.apps.scenarios.script import Script
     from shardnet.client.rpc import BatchClient
 
-FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
+FILE = UserPath(dir_okay=False, writable=True, path_type=Path)
 ALL = "all"
 LOAD_MAX = 16
 """Largest value of the --load option."""
@@ -137,13 +139,13 @@ def _open_script(name: str, *, or_all: bool) -> Iterator[Script]:
 
     def load() -> ModuleType:
         with redirect_stdout(sys.stderr):
-            return load_file(Path(name))
+            return load_file(typed_path(name))
 
     if name in NAMES:
         yield built_in(name)
     elif name.endswith(".py"):
         project = Project(Path(), lambda sentence: click.echo(f"warning: {sentence}", err=True))
-        with blaming(Path(name)):
+        with blaming(typed_path(name)):
             yield Script(name, load(), load, project)
     else:
         choices = ", ".join([*NAMES, ALL] if or_all else NAMES)

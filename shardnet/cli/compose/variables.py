@@ -14,6 +14,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.settings.phrases import resembles_file_name
+from primitives.support.paths import typed_path
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.warnings import FAUCET_OFF_OPTION
@@ -81,7 +82,7 @@ def _mounted_alloc(name: str) -> Path:
 def _refuse_host_files() -> None:
     for name in (MNEMONIC_VARIABLE, FUNDING_VARIABLE):
         text = os.environ.get(name, "")
-        is_mounted = name == MNEMONIC_VARIABLE and text.startswith("@") and os.path.exists(text[1:])
+        is_mounted = name == MNEMONIC_VARIABLE and text.startswith("@") and os.path.exists(typed_path(text[1:]))
         if not is_mounted and (re.fullmatch("@.*", text) or resembles_file_name(text)):
             raise InvalidConfig("", f'{name} names a file, but the container needs its content: write {name}="$(cat FILE)" in the shell')
 

@@ -15,6 +15,7 @@ from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
 from primitives.forks import FORKS
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.origin_options import origin_options
 from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
@@ -194,8 +195,8 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     click.option("--timestamp", type=click.IntRange(0, TIMESTAMP_MAX), show_default="now", help="Unix time of genesis."),
     click.option("--no-mining", "--no-mine", "mines_manually", is_flag=True, help="Mine only on request, as by evm_mine."),
     click.option("--auto-impersonate", "--auto-unlock", "impersonates_all", is_flag=True, help="Let any account send without its key."),
-    click.option("--load-state", type=click.Path(path_type=Path), callback=dump_path, help="Load an anvil dump's accounts into shard 0."),
-    click.option("--dump-state", type=click.Path(path_type=Path), callback=dump_path, help="Save shard 0's accounts as an anvil dump."),
+    click.option("--load-state", type=UserPath(path_type=Path), callback=dump_path, help="Load an anvil dump's accounts into shard 0."),
+    click.option("--dump-state", type=UserPath(path_type=Path), callback=dump_path, help="Save shard 0's accounts as an anvil dump."),
     click.option(
         "-s",
         "--state-interval",

@@ -23,7 +23,7 @@ from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options, load_alloc
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, DEFAULT_HOST, Decorator, last_host
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
-from shardnet.cli.option_types import FloatRange, Host
+from shardnet.cli.option_types import FloatRange, Host, UserPath
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
 from shardnet.cli.signals import until_ctrl_c
@@ -180,7 +180,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @click.option(
     "--state",
     "state_file",
-    type=click.Path(dir_okay=False, path_type=Path),
+    type=UserPath(dir_okay=False, path_type=Path),
     help="Load all chains from this file if it exists, and save them to it.",
 )
 @click.option(

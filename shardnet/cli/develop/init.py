@@ -14,6 +14,7 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, print_json
 from shardnet.client.hints import NAME, shell_word
 
@@ -32,7 +33,7 @@ _MERGE_ADVICE = {
 
 
 @click.command(epilog="Example: shardnet init counter")
-@click.argument("folder", type=click.Path(file_okay=False, path_type=Path), default=Path())
+@click.argument("folder", type=UserPath(file_okay=False, path_type=Path), default=Path())
 @click.option(
     "--template",
     type=click.Choice(list(TEMPLATES)),

@@ -10,6 +10,7 @@ import click
 from primitives.settings.origins import NO_ORIGINS
 from shardnet.cli.alloc import load_alloc
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, read_mnemonic
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import stacked
 from shardnet.cli.origin_options import origin_options
 from shardnet.cluster.accounts.choosing import choose_accounts
@@ -38,7 +39,7 @@ access_options = stacked(
     click.option(
         "--funded-accounts",
         "funding",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=UserPath(dir_okay=False, path_type=Path),
         help="File of further accounts, one per line: ADDRESS [COINS]. Without --mnemonic, the network gets a random phrase.",
     ),
     click.option(

@@ -15,11 +15,12 @@ from primitives.errors import InvalidConfig, UserError
 from primitives.settings.restore_ids import restore_timestamp
 from primitives.support.disks import disk_remedy, is_disk_full
 from primitives.support.texts import printable
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command, shell_word
 
-_FOLDER = click.Path(file_okay=False, path_type=Path)
+_FOLDER = UserPath(file_okay=False, path_type=Path)
 
 
 @click.command(epilog="Example: shardnet backup backup-1\nStop the network first: shardnet stop")
@@ -52,7 +53,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
 
 
 @click.command(epilog="Example: shardnet restore backup-1\nStop the network first: shardnet stop")
-@click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.argument("source", metavar="BACKUP", type=UserPath(exists=True, file_okay=False, path_type=Path))
 @data_dir
 @click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")
 @click.option("--clear-conflicts", is_flag=True, help="Drop the votes, certificates and pending evidence above the final blocks.")

@@ -15,6 +15,7 @@ from primitives.settings.table import SETTINGS
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import compilers, data_dir, delivery_nonces, given_options, network_options, stacked
 from shardnet.cluster.backups.guard import refuse_saved_copy
 from shardnet.cluster.environment import SHARED
@@ -53,7 +54,7 @@ launch_options = stacked(
     click.option(
         "--abi",
         multiple=True,
-        type=click.Path(path_type=Path),
+        type=UserPath(path_type=Path),
         metavar="PATH",
         help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
     ),

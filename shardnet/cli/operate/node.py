@@ -14,6 +14,7 @@ from primitives.support.collector import long_lived
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.operate.stored_keep import without_months
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cluster.backups.guard import refuse_saved_copy
@@ -27,12 +28,12 @@ if TYPE_CHECKING:
     epilog="Example: shardnet node --config .shardnet/node-2/node.toml\n"
     "To follow a network: shardnet node --genesis genesis.json --peer 127.0.0.1:9000:16Uiu2HA... --data-dir observer"
 )
-@click.option("--config", type=click.Path(dir_okay=False, path_type=Path), help="TOML file; `shardnet genesis` writes one.")
-@click.option("--genesis", type=click.Path(dir_okay=False, path_type=Path), help="Genesis file of the network; without --config.")
+@click.option("--config", type=UserPath(dir_okay=False, path_type=Path), help="TOML file; `shardnet genesis` writes one.")
+@click.option("--genesis", type=UserPath(dir_okay=False, path_type=Path), help="Genesis file of the network; without --config.")
 @click.option(
     "--peer", "peers", multiple=True, metavar="HOST:PORT:PEERID", help="Peer address of a node, from `shardnet status`. May be repeated."
 )
-@click.option("--data-dir", type=click.Path(file_okay=False, path_type=Path), help="Folder of the databases and the node's key.")
+@click.option("--data-dir", type=UserPath(file_okay=False, path_type=Path), help="Folder of the databases and the node's key.")
 @click.option("--shards", metavar="0,1,...", help="Shards that an observer runs.  [default: all]")
 @click.option("--listen-host", help="Address that all ports listen on.")
 @click.option("--rpc-port", type=int, help="JSON-RPC port; shard s uses this + s.")

@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from primitives.errors import UserError
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import AddressType, as_json, data_dir, print_json, require_network, stacked, url_or_file
 from shardnet.client.format import counted
 from shardnet.cluster.layout import Layout
@@ -23,7 +24,7 @@ _with_options = stacked(
     click.option(
         "--rpc", metavar="URL", callback=url_or_file, is_eager=True, help="JSON-RPC address of one node (or @FILE), in place of --data-dir."
     ),
-    click.option("--node-key", type=click.Path(dir_okay=False, path_type=Path), help="The node.key of the node at --rpc."),
+    click.option("--node-key", type=UserPath(dir_okay=False, path_type=Path), help="The node.key of the node at --rpc."),
     as_json,
 )
 

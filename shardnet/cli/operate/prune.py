@@ -17,6 +17,7 @@ from primitives.settings.retention import format_keep, is_unlimited, keep_second
 from primitives.support.texts import printable
 from shardnet.cli.operate.confirming import confirm_deletion
 from shardnet.cli.operate.stored_keep import without_months
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.client.format import counted
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from primitives.settings.retention import Retention
     from shardnet.cluster.pruning import PrunedChain, StoppedNode
 
-_FILE = click.Path(dir_okay=False, path_type=Path)
+_FILE = UserPath(dir_okay=False, path_type=Path)
 
 
 class _Job(NamedTuple):

@@ -11,7 +11,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.forks import FORKS
-from shardnet.cli.option_types import FloatRange
+from shardnet.cli.option_types import FloatRange, UserPath
 from shardnet.cli.options import as_json, data_dir, require_network, running_dev, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.endpoints import public_url
@@ -45,7 +45,7 @@ def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[s
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation on a terminal.")
 @data_dir
 @click.option("--rpc", "urls", metavar="URL", multiple=True, callback=_urls, help="JSON-RPC address of a node (or @FILE). May be repeated.")
-@click.option("--node-key", "keys", multiple=True, type=click.Path(dir_okay=False, path_type=Path), help="The node.key of each --rpc.")
+@click.option("--node-key", "keys", multiple=True, type=UserPath(dir_okay=False, path_type=Path), help="The node.key of each --rpc.")
 @click.option("--timeout", type=FloatRange(0), metavar="SECONDS", default=600, show_default=True, help="Time after which to stop watching.")
 @as_json
 def upgrade(

@@ -18,6 +18,7 @@ from primitives.api.economy import EpochEconomy
 from primitives.economy import COIN
 from primitives.errors import UserError
 from primitives.support.texts import printable, spreadsheet_text
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, on_network, open_client, print_json
 from shardnet.cli.staking.chart import draw_chart, require_svg_name, year_axis
 from shardnet.client.api.reading import parse
@@ -28,7 +29,7 @@ from shardnet.client.rpc import Client
 if TYPE_CHECKING:
     from consensus.economy.years import Row, Scenario
 
-FILE = click.Path(dir_okay=False, path_type=Path)
+FILE = UserPath(dir_okay=False, path_type=Path)
 
 
 @click.group(invoke_without_command=True, epilog="Example: shardnet economy --epochs 5")
@@ -57,7 +58,7 @@ def _warn_of_ignored_options(context: click.Context) -> None:
 @economy.command(epilog="Example: shardnet economy simulate --policy policies.toml --years 10 --csv policies.csv --chart policies.svg")
 @click.option(
     "--policy",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    type=UserPath(exists=True, dir_okay=False, path_type=Path),
     metavar="FILE",
     help="TOML file with a table for each policy. Without it, the default policy runs.",
 )

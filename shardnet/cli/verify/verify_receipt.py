@@ -15,6 +15,7 @@ from primitives.errors import InvalidProof, ProofReason, UserError
 from primitives.receipts import CrossShardReceipt
 from primitives.support.json_files import MALFORMED, parse_json
 from primitives.support.texts import decode_text
+from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, print_json
 from shardnet.client.format import show_coins
 
@@ -27,8 +28,8 @@ _TEXT_STARTS = b'{"0 \t\r\n\xef\xff\xfe'
 
 
 @click.command("verify-receipt", epilog="Example: shardnet verify-receipt proof.json --genesis genesis.json")
-@click.argument("file", type=click.Path(exists=True, dir_okay=False, allow_dash=True, path_type=Path))
-@click.option("--genesis", required=True, type=click.Path(dir_okay=False, path_type=Path), help="Genesis file of the network.")
+@click.argument("file", type=UserPath(exists=True, dir_okay=False, allow_dash=True, path_type=Path))
+@click.option("--genesis", required=True, type=UserPath(dir_okay=False, path_type=Path), help="Genesis file of the network.")
 @as_json
 def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
     """Check offline that a message between shards was sent and is final.

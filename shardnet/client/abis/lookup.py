@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from primitives.errors import UserError
+from primitives.support.paths import setting_path
 from primitives.support.texts import printable
 from shard.contracts import library
 from shardnet.client.abis.contracts import Contract
@@ -40,7 +41,7 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
         plain = [each for each in found if each.bytecode and each.path and each.path.name == f"{artifact}.json"]
         return _only(plain or found, "give the path of one")
     split = _FILE_AND_NAME.fullmatch(str(artifact))
-    path, name = (folder / split[1], split[2]) if split else (folder / artifact, None)
+    path, name = (setting_path(folder, split[1]), split[2]) if split else (setting_path(folder, str(artifact)), None)
     if path.suffix and os.path.isdir(path):
         raise NotDeployable(printable(f"{artifact} is a folder: give a JSON file in it, or the contract's name"))
     if path.suffix.partition(":")[0] in (".sol", ".vy"):

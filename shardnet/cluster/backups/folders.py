@@ -9,6 +9,7 @@ from pathlib import Path
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
+from primitives.support.paths import setting_path
 from primitives.support.texts import read_text
 from shard.database.files import find_damage, holds_database, is_in_use
 from shardnet.cluster.layout import Layout
@@ -51,7 +52,7 @@ def require_whole(folder: Path, home: Path, remedy: str) -> None:
         own = home / config.parent.name
         data = own
         with suppress(OSError, ValueError, KeyError):  # the node reports a bad configuration
-            data = own / str(parse_config(read_text(config))["data_dir"])
+            data = setting_path(own, str(parse_config(read_text(config))["data_dir"]))
         if data.resolve() != own.resolve():
             raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
     for path in databases(folder):

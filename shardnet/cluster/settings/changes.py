@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from primitives.settings.table import REQUIRED, SETTINGS
+from primitives.support.paths import typed_path
 from shardnet.cluster.environment import SHARED, variable_of
 
 Changes = dict[str, Any]
@@ -52,8 +53,8 @@ def check_paths(name: str, paths: Collection[str | Path]) -> None:
     if name == "compilers":
         from node.verification.compilers import find_compilers  # slow to import
 
-        find_compilers(map(Path, paths))
+        find_compilers(map(typed_path, paths))
     else:
         from shardnet.client.abis import load_abis  # `stop` does not need it
 
-        load_abis([Path(path) for path in paths])
+        load_abis([typed_path(path) for path in paths])

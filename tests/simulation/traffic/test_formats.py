@@ -183,6 +183,7 @@ def test_skipping_continues_where_a_count_has_ended(read, count, filters):
 def test_skipped_rows_are_not_held(tmp_path):
     path = tmp_path / "input.csv"
     path.write_text("from,to\n" + f"{A},{B}\n" * 3000 + f"{B},{C}\n")
+    read_trace(path, 1)  # The first read loads the tables of chardet.
     tracemalloc.start()
     try:
         assert read_trace(path, None, skip=3000).transfers == [(BOB, CAROL)]

@@ -73,6 +73,7 @@ def test_bad_trace_is_refused_with_its_line(save, message):
 
 def test_rest_of_a_trace_is_neither_read_nor_held(save):
     path = save(gzip.compress(XBLOCK.encode() + b"not a row\n" * 1_000_000, 1))
+    read_trace(path, 1)  # The first read loads the tables of chardet.
     tracemalloc.start()
     try:
         assert read_trace(path, 3) == EXPECTED

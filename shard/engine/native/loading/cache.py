@@ -128,7 +128,7 @@ def _evict(folder: int, newest: str) -> None:
 
 def user_folder() -> CodeFolder:
     """Return the user's cache."""
-    home = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    home = os.path.expanduser(os.environ.get("XDG_CACHE_HOME") or "~/.cache")
     return CodeFolder(Path(home, "shardnet", "native"), {os.geteuid()}, 0o700)
 
 

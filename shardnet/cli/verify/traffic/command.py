@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import nullcontext
-from pathlib import Path
 
 import click
 
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig, UserError
 from primitives.parameters import Committees
+from primitives.support.paths import typed_path
 from shardnet.cli.verify.traffic.files import claim_folder, write_files
 from shardnet.cli.verify.traffic.interruption import catching_signals
 from shardnet.cli.verify.traffic.machine import this_machine
@@ -69,7 +69,7 @@ def replay_traffic(
             holds_base_fee=options.hold_base_fee,
         )
         plans.append(plan)
-    with nullcontext() if options.out is None else claim_folder(options.out, Path(options.traffic)):
+    with nullcontext() if options.out is None else claim_folder(options.out, typed_path(options.traffic)):
         return _run_and_report(options, plans, as_json=as_json)
 
 
@@ -102,10 +102,10 @@ def _run_and_report(options: TrafficOptions, plans: Sequence[Plan], *, as_json: 
 
 def _read(options: TrafficOptions) -> Traffic:
     filters = {"without_mints": options.without_mints, "plain_transfers": options.plain_transfers}
-    return read_trace(Path(options.traffic), options.transactions, skip=options.skip, **filters)
+    return read_trace(typed_path(options.traffic), options.transactions, skip=options.skip, **filters)
 
 
 def _homes(name: str | None, shards: int, traffic: Traffic) -> dict[bytes, int]:
     if name is None or shards == 1:
         return {}
-    return read_homes(Path(name.replace(SHARDS_PLACEHOLDER, str(shards))), shards, traffic.addresses())
+    return read_homes(typed_path(name.replace(SHARDS_PLACEHOLDER, str(shards))), shards, traffic.addresses())

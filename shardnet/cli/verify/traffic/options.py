@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from shardnet.cli.option_types import FloatRange, Percent, ShardCounts
+from shardnet.cli.option_types import FloatRange, Percent, ShardCounts, UserPath
 from shardnet.cli.options import stacked
 from shardnet.cli.verify.traffic.rows import row_options
 from shardnet.cluster.layout import SEATS_MIN, Options
@@ -110,5 +110,5 @@ traffic_options = stacked(
     ),
     click.option("--fee-cap", type=FloatRange(1), metavar="GWEI", show_default="all they have", help="The most that senders pay per gas."),
     click.option("--hold-base-fee", is_flag=True, help="Keep the base fee at or below 1 gwei, so that long runs keep their blocks full."),
-    click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder for the results, as CSV files and a chart."),
+    click.option("--out", type=UserPath(file_okay=False, path_type=Path), help="Folder for the results, as CSV files and a chart."),
 )

@@ -18,7 +18,7 @@ from primitives.errors import InvalidConfig
 from primitives.parameters import Parameters
 from primitives.rules import NEWEST
 from shardnet.cli.main import CONTEXT_SETTINGS
-from shardnet.cli.option_types import FloatRange, Percents, ShardCounts
+from shardnet.cli.option_types import FloatRange, Percents, ShardCounts, UserPath
 from shardnet.cli.options import AMOUNT, as_json, key_option, messages_per_block, print_json
 from shardnet.cli.signals import sigterm_as_interrupt
 from shardnet.cli.verify.workload.files import claim_folder, result_paths, write_files
@@ -59,7 +59,7 @@ _OF_RPC = ("rate", "chain_id", "payer")
     help="With --rpc: the chain id that shard 0 must have. Nothing is sent to any other network.",
 )
 @key_option("With --rpc, the account that runs the setup and pays the users", default="faucet", name="payer")
-@click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Also write a CSV table and a chart to this folder.")
+@click.option("--out", type=UserPath(file_okay=False, path_type=Path), help="Also write a CSV table and a chart to this folder.")
 @as_json
 @click.pass_context
 def workload(context: click.Context, /, out: Path | None, as_json: bool, **values: Any) -> None:
