@@ -17,6 +17,7 @@ from tools.source_tree import PRODUCT_PACKAGES, SourceTree
 
 FOLDER_FILES_MAX = 25
 _WALL_CLOCK = re.compile(r"time\.(time|time_ns|gmtime|localtime)|datetime(\.\w+)?")
+_TEXT_MODE = re.compile(r"'[rwaxt+]+'")
 _VAGUE_OPENING = re.compile(r"(What|Who|Of|Likewise)\b")
 
 
@@ -60,6 +61,25 @@ def wall_clock_reads(tree: SourceTree) -> Iterator[str]:
                     yield f"{module.path}:{line}: read the time from shardnet.client.clock, or measure an interval with time.monotonic"
 
 
+def locale_encodings(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each call that reads or writes text in the locale's encoding. Ruff's PLW1514 misses most paths."""
+    for module in tree:
+        if module.is_within(*PRODUCT_PACKAGES):
+            for node in module.nodes:
+                if isinstance(node, ast.Call) and _handles_text(node) and all(each.arg != "encoding" for each in node.keywords):
+                    yield f"{module.path}:{node.lineno}: give an encoding, or read a user's file with primitives.support.texts"
+
+
+def _handles_text(call: ast.Call) -> bool:
+    name = ast.unparse(call.func)
+    if name == "open":
+        return len(call.args) == 1 or _TEXT_MODE.match(ast.unparse(call.args[1])) is not None
+    if name.endswith(".open"):
+        # Many other classes have a method `open`, so one without a mode counts only on a path.
+        return _TEXT_MODE.match(ast.unparse(call.args[0])) is not None if call.args else name.endswith(("path.open", "file.open"))
+    return name.endswith((".read_text", ".write_text")) or any(ast.unparse(each) == "text=True" for each in call.keywords)
+
+
 def version_comparisons(tree: SourceTree) -> Iterator[str]:
     """Yield a message for each comparison of `rules_version` outside `primitives`."""
     for module in tree:
@@ -100,6 +120,7 @@ CHECKS = (
     terminal_imports,
     stray_signing,
     wall_clock_reads,
+    locale_encodings,
     version_comparisons,
     formatter_exemptions,
     packed_assignments,

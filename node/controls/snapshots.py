@@ -86,7 +86,7 @@ class Snapshots:
         """Copy the stores, which must be closed. Return the new snapshot's id, which is higher than any earlier one."""
         self.path.mkdir(exist_ok=True)
         counter = self.path / _NEXT
-        number = max([*self.ids(), int(counter.read_text()) if counter.exists() else 0]) + 1
+        number = max([*self.ids(), int(counter.read_text(encoding="utf-8")) if counter.exists() else 0]) + 1
         draft = self.path / f"{number}{_NEW}"
         _remove(draft)
         try:
@@ -133,7 +133,7 @@ class Snapshots:
                     os.rename(revert / name, self.folder / name)
             fsync_path(self.folder)
             if (revert / _FROM).exists():
-                first = int((revert / _FROM).read_text())
+                first = int((revert / _FROM).read_text(encoding="utf-8"))
                 for id in self.ids():
                     if id >= first:
                         self._drop(id)
@@ -185,5 +185,5 @@ def _remove(path: Path) -> None:
 
 
 def _write(path: Path, text: str) -> None:
-    path.write_text(text)
+    path.write_text(text, encoding="utf-8")
     fsync_path(path)

@@ -38,7 +38,7 @@ def adopt_orphans(is_on: bool) -> bool:
 def count_memory_kills() -> int:
     """Return how many processes the Linux OOM killer has killed since boot, or 0 if that count is unavailable."""
     try:
-        lines = Path("/proc/vmstat").read_text().splitlines()
+        lines = Path("/proc/vmstat").read_text(encoding="utf-8").splitlines()
     except OSError:
         lines = []
     return sum(int(line.split()[1]) for line in lines if line.startswith("oom_kill "))

@@ -48,7 +48,7 @@ def _lower_priority(niceness: int) -> None:
     # Linux may share processors among sessions, and then a session has its own niceness.
     for name, value in (("autogroup", niceness), ("oom_score_adj", 1000)):
         with contextlib.suppress(OSError):
-            Path("/proc/self", name).write_text(str(value))
+            Path("/proc/self", name).write_text(str(value), encoding="utf-8")
 
 
 def _set_hard_limits(limits: JobLimits) -> None:

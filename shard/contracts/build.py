@@ -86,14 +86,16 @@ def _search_path(folder: Path) -> tuple[Path, ...]:
 def _vyper(compiler: str, folder: Path, name: str, *forms: str) -> list[str]:
     """Run the Vyper compiler on a contract and return one line per requested output format."""
     search = [option for place in _search_path(folder) for option in ("-p", str(place))]
-    run = subprocess.run([compiler, *search, "-f", ",".join(forms), f"{name}.vy"], cwd=folder, capture_output=True, text=True, check=True)
+    run = subprocess.run(
+        [compiler, *search, "-f", ",".join(forms), f"{name}.vy"], cwd=folder, capture_output=True, text=True, check=True, encoding="utf-8"
+    )
     return run.stdout.splitlines()
 
 
 def _artefact(compiler: str, folder: Path, name: str, abi: str, code: dict[str, object]) -> str:
-    source = (folder / f"{name}.vy").read_text()
+    source = (folder / f"{name}.vy").read_text(encoding="utf-8")
     modules = [place / f"{module}.vy" for module in _MODULE.findall(source) for place in _search_path(folder)]
-    source += "".join(module.read_text() for module in modules if module.exists())
+    source += "".join(module.read_text(encoding="utf-8") for module in modules if module.exists())
     head = {"contract": name, "compiler": "vyper " + vyper_version(compiler)}
     artefact = head | code | {"abi": complete_abi(json.loads(abi), source)}
     return json.dumps(artefact, indent=2) + "\n"
@@ -101,7 +103,9 @@ def _artefact(compiler: str, folder: Path, name: str, abi: str, code: dict[str, 
 
 def vyper_version(compiler: str) -> str:
     """Return the compiler's version without the commit hash."""
-    return subprocess.run([compiler, "--version"], capture_output=True, text=True, check=True).stdout.split("+")[0].strip()
+    return (
+        subprocess.run([compiler, "--version"], capture_output=True, text=True, check=True, encoding="utf-8").stdout.split("+")[0].strip()
+    )
 
 
 def compile_all(compiler: str) -> dict[Path, str]:
@@ -127,7 +131,11 @@ def changed_frozen(artefacts: dict[Path, str]) -> list[str]:
         return str(compiled.get("bytecode") or compiled["runtime_code"])
 
     paths = {name: HERE / f"{name}.json" for name in FROZEN}
-    return [name for name, path in paths.items() if path in artefacts and path.exists() and code(artefacts[path]) != code(path.read_text())]
+    return [
+        name
+        for name, path in paths.items()
+        if path in artefacts and path.exists() and code(artefacts[path]) != code(path.read_text(encoding="utf-8"))
+    ]
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -145,8 +153,8 @@ def main(arguments: list[str] | None = None) -> int:
             print(f"{', '.join(frozen)}: networks depend on this code. Undo the change, and make it in a new file.", file=sys.stderr)
             return 1
         for path, text in artefacts.items():
-            path.write_text(text)
-        HASHES.write_text(current_hashes(compiler))
+            path.write_text(text, encoding="utf-8")
+        HASHES.write_text(current_hashes(compiler), encoding="utf-8")
     elif changed := changed_since(HASHES, current_hashes(compiler)):
         print(f"{', '.join(changed)}: changed since the last build. Run `python -m shard.contracts.build`.", file=sys.stderr)
         return 1

@@ -137,7 +137,7 @@ class Fleet:
         )
         for node in ended:
             sentence = f"node {node.index} {self._exit_reason(node)}; {outlook}. {self._how_to_restart(node.index)}"
-            with suppress(OSError), self._layout.output(node.index).open("a") as output:
+            with suppress(OSError), self._layout.output(node.index).open("a", encoding="utf-8") as output:
                 output.write(sentence + "\n")
             self._note(sentence)
 
@@ -162,7 +162,7 @@ def _signal_name(number: int) -> str:
 @contextmanager
 def restart_lock(layout: Layout, node: int) -> Iterator[None]:
     """Hold a file lock while a node is down on purpose. The lock tells the supervisor that the caller will restart the node."""
-    with (layout.node(node) / LOCK_FILE).open("a+") as lock:  # NFS grants a shared lock only to a reader
+    with (layout.node(node) / LOCK_FILE).open("a+", encoding="utf-8") as lock:  # NFS grants a shared lock only to a reader
         take_lock(lock, fcntl.LOCK_SH, layout.node(node))
         yield
 
@@ -171,7 +171,9 @@ def is_restart_pending(layout: Layout, node: int) -> bool:
     """Return whether a running `shardnet chaos kill` command is going to restart the node."""
     path = layout.node(node) / LOCK_FILE
     try:
-        with path.open("r+" if os.access(path, os.W_OK) else "r") as lock:  # NFS grants an exclusive lock only to a writer
+        with path.open(
+            "r+" if os.access(path, os.W_OK) else "r", encoding="utf-8"
+        ) as lock:  # NFS grants an exclusive lock only to a writer
             return not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.node(node))
     except (OSError, StartupRefused):  # A node's failing disk must not end the supervisor of the others.
         return False

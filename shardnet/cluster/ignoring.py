@@ -27,7 +27,7 @@ def hide_from_git(folder: Path) -> None:
     """Give a folder with keys a `.gitignore`. If it has one already, or holds any of the user's files, ignore only the key files."""
     path = folder / ".gitignore"
     # A read-only folder must still start. Root may work in another user's folder, so no link is followed.
-    with suppress(OSError), open(path, "a+", errors="replace", opener=_without_links) as file:
+    with suppress(OSError), open(path, "a+", errors="replace", opener=_without_links, encoding="utf-8") as file:
         file.seek(0)
         old = file.read()
         missing = [name for name in _KEY_FILES if needs_rule(old, name, name)]

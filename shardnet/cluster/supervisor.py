@@ -77,7 +77,7 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
     """Lock a network's folder for a supervisor or for `shardnet prune`. Raise `StartupRefused` if the folder is already locked."""
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
-    with open(layout.lock, "a+", opener=_open_lock) as lock, _remove_on_failure(layout, is_new):
+    with open(layout.lock, "a+", opener=_open_lock, encoding="utf-8") as lock, _remove_on_failure(layout, is_new):
         if not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.folder):
             raise _refusal(layout)
         lock.truncate(0)
@@ -99,7 +99,7 @@ def lock_for_reading(layout: Layout) -> Iterator[None]:
             if error.errno not in _UNWRITABLE:
                 raise
             with suppress(FileNotFoundError):
-                lock = stack.enter_context(layout.lock.open())
+                lock = stack.enter_context(layout.lock.open(encoding="utf-8"))
                 if not take_lock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB, layout.folder):
                     raise _refusal(layout) from None
         yield
@@ -145,7 +145,7 @@ def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
 def _read_holder(layout: Layout) -> str:
     """Return the contents of the folder's lock file, which identify the lock's holder, or "" if the folder is not locked."""
     try:
-        with layout.lock.open() as lock:
+        with layout.lock.open(encoding="utf-8") as lock:
             return "" if take_lock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB, layout.folder) else lock.read()
     except FileNotFoundError:
         return ""

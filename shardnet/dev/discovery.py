@@ -25,7 +25,7 @@ def announced(url: str, path: Path | None = None) -> Iterator[None]:
     with ExitStack() as stack:
         with suppress(OSError):
             path.parent.mkdir(parents=True, exist_ok=True)
-            file = stack.enter_context(path.open("a"))
+            file = stack.enter_context(path.open("a", encoding="utf-8"))
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             file.truncate(0)
             print(url, file=file, flush=True)
@@ -39,7 +39,7 @@ def find_dev() -> str | None:
 
 def find_announced(path: Path) -> str | None:
     """Return the URL that another process wrote to the file `path`, or None if that process is not running."""
-    with suppress(OSError, ValueError), path.open() as file:
+    with suppress(OSError, ValueError), path.open(encoding="utf-8") as file:
         try:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
         except BlockingIOError:

@@ -30,7 +30,7 @@ from shardnet.simulator.rules import RulesChoice
 
 def commit() -> str:
     """Return the source tree's git revision, marked if it has uncommitted changes."""
-    described = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
+    described = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False, encoding="utf-8")
     return described.stdout.strip() or "unknown"
 
 
@@ -72,7 +72,7 @@ class Record:
         self.restored = 0
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():
-            path.write_text(settings + "\n")
+            path.write_text(settings + "\n", encoding="utf-8")
         try:
             saved, *lines = read_text(path).splitlines()
             if saved != settings:
@@ -95,7 +95,7 @@ class Record:
     def add(self, seed: int, digest: str, seconds: float, events: Sequence[str] = ()) -> None:
         """Append a line to the progress file for a seed whose simulation passed."""
         self._count(seed, digest, seconds, events)
-        with self.path.open("a") as file:
+        with self.path.open("a", encoding="utf-8") as file:
             file.write(" ".join([str(seed), digest, f"{seconds:.2f}", *events]) + "\n")
 
     def upgrades(self) -> str:

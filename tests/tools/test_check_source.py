@@ -75,6 +75,13 @@ def test_applications_may_not_read_the_wall_clock(tmp_path, source):
     assert "shardnet.client.clock" in problem
 
 
+@pytest.mark.parametrize("call", ["(folder / name).read_text()", "open(path)", "path.open()", "log.open('a+')", "run(words, text=True)"])
+def test_text_may_not_depend_on_the_locale(tmp_path, call):
+    assert not check(tmp_path, {"node/files.py": "path.open('rb')\ndisk.open()\npath.read_text(encoding='utf-8')\n"})
+    [problem] = check(tmp_path, {"node/files.py": call + "\n"})
+    assert "give an encoding" in problem
+
+
 EVENTS = "class Tick: ...\nclass Stop: ...\nclass Wake: ...\nclass Other: ...\nEvent = Tick | Stop | Wake\n"
 
 

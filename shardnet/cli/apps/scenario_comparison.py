@@ -64,7 +64,7 @@ def _require_writable(option: str, path: Path) -> None:
     if os.path.exists(path) and not path.is_dir():
         return
     try:
-        path.open("a").close()
+        path.open("a", encoding="utf-8").close()
     except OSError as error:
         raise InvalidConfig(option, f"{path} cannot be written ({error.strerror}): choose another path") from error
     path.resolve().unlink()

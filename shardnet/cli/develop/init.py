@@ -113,7 +113,7 @@ def _advice(path: Path, name: Path, template: Path) -> str | None:
     advice = None if b"shardnet-kit" in content else _MERGE_ADVICE.get(name.as_posix())
     if name.as_posix() != "package.json":
         return advice
-    wanted = json.loads((template / name).read_text()).get("dependencies", {})
+    wanted = json.loads((template / name).read_text(encoding="utf-8")).get("dependencies", {})
     missing = [f"{package}@{version}" for package, version in wanted.items() if f'"{package}"'.encode() not in content]
     return " ".join([advice or "run npm install --save-dev", *missing]) if missing else advice
 

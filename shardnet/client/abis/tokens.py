@@ -18,7 +18,7 @@ _ERC20_IMMUTABLES_BYTES = 224
 @cache
 def token_contract(artefact: str) -> Contract:
     """Return a token by its artefact's name, a key of `TOKEN_NAMES`."""
-    compiled = json.loads((Path(shard.__file__).parent / "contracts" / f"{artefact}.json").read_text())
+    compiled = json.loads((Path(shard.__file__).parent / "contracts" / f"{artefact}.json").read_text(encoding="utf-8"))
     return Contract(TOKEN_NAMES[artefact], tuple(compiled["abi"]), compiled["bytecode"][2:])
 
 

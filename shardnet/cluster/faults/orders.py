@@ -40,7 +40,7 @@ class OrderNotAccepted(UserError):
 @contextmanager
 def order_lock(layout: Layout, node: int) -> Iterator[None]:
     """Hold the lock that lets only one thread or process at a time inject a fault into a node. Raise `OrderNotAccepted` on timeout."""
-    with (layout.node(node) / LOCK_FILE).open("a+") as lock:
+    with (layout.node(node) / LOCK_FILE).open("a+", encoding="utf-8") as lock:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.node(node)):
             if time.monotonic() > deadline:
@@ -83,7 +83,7 @@ def send_order(layout: Layout, options: Options, node: int, process: int, order:
 def read_owner(layout: Layout, node: int, key: str) -> str | None:
     """Return the id of the command that injected the fault named `key` into a node, or None. The caller must hold `order_lock`."""
     try:
-        return _owner_file(layout, node, key).read_text(errors="replace")
+        return _owner_file(layout, node, key).read_text(errors="replace", encoding="utf-8")
     except FileNotFoundError:
         return None
 

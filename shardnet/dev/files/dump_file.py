@@ -35,7 +35,7 @@ FILE_BYTES_MAX = 1024**3
 
 
 def read_dump(path: Path, option: str) -> bytes:
-    """Return the JSON in a dump's file, as UTF-8. Raise StartupRefused if it is too large, and OSError or ValueError if it is unreadable."""
+    """Return the JSON in a dump's file, as UTF-8. Raise StartupRefused if it is too large, or else OSError or ValueError."""
     with path.open("rb") as file:
         return read_open_dump(file, path, option)
 

@@ -38,7 +38,7 @@ def slot_of(*words: int) -> int:
 
 @cache
 def _layouts() -> Any:
-    return json.loads(LAYOUTS.read_text())
+    return json.loads(LAYOUTS.read_text(encoding="utf-8"))
 
 
 @dataclass(frozen=True)
