@@ -10,7 +10,7 @@ from primitives.errors import UserError
 from primitives.settings.message_limit import LIMIT_HINT
 from primitives.settings.public_phrases import is_public
 from shardnet.client.api.network import get_network_settings
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text, show_coins
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sent.guard import handling
 
@@ -20,7 +20,7 @@ OWN_KEY_ADVICE = "use another account, because everybody knows this one's key: p
 
 _ADVICE = {
     "FeeShort(uint256)": (
-        "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries,"
+        "the message's fee is too small: attach at least {coins} for it, besides any coins that it carries,"
         " or pass that many on to the contract if the message is its reply"
     ),
     "UnknownShard(uint32)": "a message must go to another shard that exists, and shard {0} is not one",
@@ -31,7 +31,7 @@ _ADVICE = {
     "ChannelClosed(uint32)": (
         f"shard {{0}} takes no messages now: check its number, or try again when the waiting ones are delivered ({LIMIT_HINT})"
     ),
-    "DelegationTooSmall(uint256)": "delegate at least {coins} coins",
+    "DelegationTooSmall(uint256)": "delegate at least {coins}",
     "SharesOutOfRange(uint256)": "give up at least one share, and no more than the {0} that the caller has",
     "NothingToSettle()": "that order has no result to collect: check the arguments, or wait until the beacon chain has answered",
     "NotRemoteCall(address)": "the function takes only messages from another shard: call the function that sends them",
@@ -55,7 +55,7 @@ def error_advice(error: dict[str, Any] | None) -> str:
         return ""
     values = [each["value"] for each in error["arguments"]]
     sentence = _ADVICE.get(f"{error['name']}({','.join(each['type'] for each in error['arguments'])})", "")
-    return sentence.format(*values, coins=show_coins(int(values[0])) if "{coins}" in sentence else "")
+    return sentence.format(*values, coins=coins_text(int(values[0])) if "{coins}" in sentence else "")
 
 
 def unit_advice(wei: int) -> str:

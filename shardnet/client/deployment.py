@@ -24,7 +24,7 @@ from shardnet.client.abis.tokens import token_contract
 from shardnet.client.advice import funding_advice, unit_advice
 from shardnet.client.api.network import get_network_settings, get_shard_count
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit
-from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.format import coins_text, with_checksum
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
@@ -197,7 +197,7 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     if code == "0x":
         raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: upgrade the network to Amsterdam, or create a new one")
     if int(balance, 16) <= deployment.value:
-        funds = f"{show_coins(int(balance, 16))} coins on shard {shard}"
+        funds = f"{coins_text(int(balance, 16))} on shard {shard}"
         advice = unit_advice(deployment.value) or funding_advice(client, call["from"], shard)
         raise UserError(f"account {call['from']} has {funds}, too few to pay for the deployment: {advice}")
     try:

@@ -21,6 +21,11 @@ def coins_text(wei: int, unit: str = "coins") -> str:
     return f"{show_coins(wei)} {unit.removesuffix('s') if wei == COIN else unit}"
 
 
+def coins_that(wei: int, singular: str = "is", plural: str = "are") -> str:
+    """Format wei as a subject with its verb, such as "1 coin is" or "2 coins are"."""
+    return f"{coins_text(wei)} {singular if wei == COIN else plural}"
+
+
 def show_units(units: int, decimals: int) -> str:
     """Format a token's smallest units as whole tokens, with all significant digits."""
     whole, rest = divmod(abs(units), 10**decimals)

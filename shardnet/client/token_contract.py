@@ -13,7 +13,7 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.client.abis.token_base import SENT_TO, TOKEN_BASE
 from shardnet.client.abis.tokens import token_contract
-from shardnet.client.format import show_coins, show_units
+from shardnet.client.format import coins_text, show_coins, show_units
 from shardnet.client.logs import HistoryMissing, read_logs
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient, suppress_unless_busy
 from shardnet.client.sender import BATCH_MAX
@@ -115,7 +115,7 @@ class Token:
         data = OUTBOX_CONTRACT.encode_call("quoteWithCallback", to_shard, QUOTED_GAS_MAX, QUOTED_GAS_MAX)
         limit = ShardClient(self._client, shard).call("eth_call", {"to": "0x" + OUTBOX.hex(), "data": "0x" + data.hex()}, "pending")
         if price > int(limit, 16):
-            problem = f"the contract at {self.address} charges {show_coins(price)} coins for a transfer, far more than its message costs"
+            problem = f"the contract at {self.address} charges {coins_text(price)} for a transfer, far more than its message costs"
             raise UserError(f"{problem}: check the address, and do not trust this token")
         return price
 

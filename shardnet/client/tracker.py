@@ -30,7 +30,7 @@ from shardnet.client.deliveries import (
     replies_to,
 )
 from shardnet.client.fees import explain_wait, outbid
-from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.format import coins_text, show_coins, with_checksum
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards, protocol_tags
 from shardnet.client.sender import (
@@ -328,7 +328,7 @@ class TransactionTracker:
         details |= {"gas_used": gas, "gas_price": price, "no_code": has_no_code}
         if failure:
             details |= {"reason": reason_of(self._client, delivered, self._abis), "revert_data": delivery.revert_data}
-        text = f"{what} on shard {shard} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {hash}"
+        text = f"{what} on shard {shard} in block {number}{failure}, {gas} gas for {coins_text(gas * price)}: {hash}"
         yield Step(called if delivery.has_succeeded else failed, text, details)
 
     def _follow_refund(self, call: DeliveredMessage) -> Iterator[Step]:
@@ -340,7 +340,7 @@ class TransactionTracker:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
         refund = returned.message
         to = refund.refund_to if refund.kind == RESULT else refund.to
-        raise NotCompleted(f"{call_failed}: {show_coins(refund.amount)} coins returned to {with_checksum(to)} on shard {source}")
+        raise NotCompleted(f"{call_failed}: {coins_text(refund.amount)} returned to {with_checksum(to)} on shard {source}")
 
     def _follow_return(self, id: str) -> Generator[Step, None, DeliveredMessage | None]:
         """Follow the reply (a refund or result) to the delivered call `id`. Return the reply, or None if there is none."""
@@ -460,9 +460,7 @@ class TransactionTracker:
         if cost - balance <= GRANT_WEI and not request.chain:
             funding = funding_advice(self._client, address, request.shard)
             advice = f"{advice}, or {funding}" if balance else funding
-        raise UserError(
-            f"account {address} has {show_coins(balance)} coins on {request.source} and needs at least {show_coins(cost)}: {advice}"
-        )
+        raise UserError(f"account {address} has {coins_text(balance)} on {request.source} and needs at least {show_coins(cost)}: {advice}")
 
     def _transaction(self) -> outbox.SourceTransaction:
         request = self._request

@@ -10,6 +10,7 @@ from node.backend.call_gate import CallGate
 from node.core.records import HOLD_KEY
 from node.driver.clock import Clock
 from primitives.errors import ControlReason, InvalidControl
+from shardnet.client.format import counted
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.driver import Driver
 from shardnet.dev.fork.waiting import Waits
@@ -119,7 +120,7 @@ class MemorySnapshots:
             why = f"the blocks up to {floor} come from the state file: choose a smaller depth, or start from genesis with anvil_reset"
         else:
             why = "the undo log ends there: for deeper rollbacks, call evm_snapshot in advance, then evm_revert"
-        problem = f"the rollback depth {depth} exceeds the {height - floor} blocks that this shard can undo"
+        problem = f"the rollback depth {depth} exceeds the {counted(height - floor, 'blocks')} that this shard can undo"
         raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{problem}, because {why}")
 
     def check_upgrade(self, shard: int, height: int, version: int) -> None:

@@ -15,7 +15,7 @@ from shardnet.client import outbox
 from shardnet.client.advice import OWN_KEY_ADVICE
 from shardnet.client.api.reading import read_optional
 from shardnet.client.calls import CALL_TRACER, OUT_OF_GAS, call_object
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 from shardnet.client.gas import latest_rules
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused, Client, ShardClient
@@ -126,7 +126,7 @@ class BridgedChain:
         balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
         if balance <= value:
             advice = f"send less, or {OWN_KEY_ADVICE}" if is_public(account.address) else "fund it, or send less"
-            raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: {advice}")
+            raise UserError(f"account {account.address} has {coins_text(balance)} on {self.name}: {advice}")
         if action in DELIVERING and self._needs_delivery(call_object(key, to, value, data)):
             return self._send_from_another_shard(key, to, data, 0, action)
         if key not in self._submitters:

@@ -10,7 +10,7 @@ from shardnet.apps.payments.agenda import Duty, Kind
 from shardnet.apps.payments.home import Head, Home, State
 from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import Lock, Terms
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 from shardnet.client.sender import TIP_WEI, NotCompleted
 from shardnet.client.tracker import run_steps
 
@@ -83,7 +83,7 @@ class Duties:
         if self._home.revealed([lock.hash]):
             return
         if lock.expiry <= self._clock() + LATE_SECONDS:
-            raise NotCompleted(f"a hash lock of {show_coins(lock.amount)} coins expired before its secret could be revealed")
+            raise NotCompleted(f"a hash lock of {coins_text(lock.amount)} expired before its secret could be revealed")
         run_steps(self._home.reveal(self._key, secret))
         yield f"revealed 1 secret in {name_of(terms)}"
 
@@ -95,11 +95,11 @@ class Duties:
             if not any(state.deposits) or state.versions[voucher.payer] >= voucher.version:
                 return False
             if state.until and not any(state.period_left(self._home.head())):
-                raise NotCompleted(f"the dispute period ended before {show_coins(voucher.total)} coins could be claimed")
+                raise NotCompleted(f"the dispute period ended before {coins_text(voucher.total)} could be claimed")
             return True
 
         if _sends(is_needed, self._home.claim(self._key, claim.terms, claim.signed, claim.taken)):
-            yield f"claimed {show_coins(voucher.total)} coins in {name_of(claim.terms)}"
+            yield f"claimed {coins_text(voucher.total)} in {name_of(claim.terms)}"
 
     def _settle(self, terms: Terms, locks: list[tuple[Lock, ...]]) -> Iterator[str]:
         if _sends(lambda: not self._home.state(terms.id).is_over, self._home.settle(self._key, terms, locks)):

@@ -25,7 +25,7 @@ from shardnet.apps.payments.rules import (
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Signed, close_digest, finish_digest, has_signed, sign, voucher_digest
 from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish, Hello, Locked, Offer, Pay, Promise, Secret
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60
 """Maximum lifetime of the hash lock on the last hop of a forwarded payment, from the intermediary to the payee."""
@@ -153,7 +153,7 @@ class Party(Payer):
         with self.store.transaction():
             channel = self.store.channel(message.channel)
             if message.amounts != balances_at_end(channel, now):
-                ours = ", ".join(f"{show_coins(channel.balances()[i])} coins for 0x{channel.terms.parties[i].hex()}" for i in (0, 1))
+                ours = ", ".join(f"{coins_text(channel.balances()[i])} for 0x{channel.terms.parties[i].hex()}" for i in (0, 1))
                 raise Refused(f"the proposed final balances differ from this server's ({ours}): check that all payments arrived")
             self.mark_closing(message.channel)
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
@@ -210,8 +210,8 @@ class Party(Payer):
             if is_open and channel.terms.parties[1 - channel.me] == address and channel.free(channel.me) >= amount:
                 return channel.terms.id
         payee = f"0x{address[:20].hex()}"
-        coins = show_coins(amount)
-        raise Refused(f"the hub has no payment channel to {payee} with at least {coins} coins left: ask its operator to open one")
+        coins = coins_text(amount)
+        raise Refused(f"the hub has no payment channel to {payee} with at least {coins} left: ask its operator to open one")
 
 
 def _is_recent(at: float | None, now: float) -> bool:

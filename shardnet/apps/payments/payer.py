@@ -40,7 +40,7 @@ from shardnet.apps.payments.terms import (
     voucher_digest,
 )
 from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked, Offer, Pay, Promise, Secret
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text, coins_that
 
 FIRST_LOCK_SECONDS = 90
 """Lifetime of the hash lock on the first hop of a forwarded payment, from the payer to the intermediary."""
@@ -256,7 +256,7 @@ class Payer:
                 raise Refused("the other party sent a wrong secret for the hash lock")
         except Refused as error:
             left = max(0, lock.expiry - self._now(channel))
-            stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: check `pay list` after that"
+            stays = f"{coins_that(amount, 'stays', 'stay')} locked for {left} s, and may still be paid: check `pay list` after that"
             raise Refused(f"{error}; {stays}") from error
         self.store.add_secret(secret, amount)
         now = self._now(channel)
@@ -279,7 +279,7 @@ class Payer:
             known = self.store.secret(lock.hash)
             if known is not None and home.revealed([lock.hash]):
                 raise Refused(
-                    f"a cooperative close would forfeit {show_coins(lock.amount)} coins from a hash lock whose secret is already on chain"
+                    f"a cooperative close would forfeit {coins_text(lock.amount)} from a hash lock whose secret is already on chain"
                 )
         return amounts
 

@@ -8,7 +8,7 @@ import msgspec
 
 from shardnet.apps.errors import Refused
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher, has_signed, voucher_digest
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text, coins_that, show_coins
 
 PERIOD_SECONDS = 600
 """Default dispute period of new payment channels."""
@@ -95,7 +95,7 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
     left = channel.deposits[channel.me] + channel.newest(1 - channel.me).total - unpaid.total - unpaid.locked
     if amount * count > left:
         enough = f", enough for {left // amount} of {count} payments" if count > 1 else ""
-        shortfall = f"the deposit is too small, so nothing is paid: {show_coins(left)} coins are left{enough}"
+        shortfall = f"the deposit is too small, so nothing is paid: {coins_that(left)} left{enough}"
         raise Refused(f"{shortfall}; add coins with `pay open`, or pay less")
 
 
@@ -120,7 +120,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
     limit = channel.deposits[channel.me] + channel.newest(1 - channel.me).total
     if voucher.total + voucher.locked > limit:
         left = limit - before.total - sum(each.amount for each in kept)
-        raise Refused(f"the deposit is too small ({show_coins(left)} coins are left): add coins with `pay open`, or pay less")
+        raise Refused(f"the deposit is too small ({coins_that(left)} left): add coins with `pay open`, or pay less")
     if len(locks) > LOCKS_MAX:
         raise Refused(f"{LOCKS_MAX} hash-locked payments are already pending on this payment channel: try again in a minute")
     return voucher
@@ -151,7 +151,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
         raise Refused("the voucher drops a hash lock that can still be claimed: include the lock until it expires")
     due = sum(lock.amount for lock in paid)
     if new.total < old.total + due:
-        raise Refused(f"the voucher's total is {show_coins(new.total)} coins, but must be at least {show_coins(old.total + due)}")
+        raise Refused(f"the voucher's total is {coins_text(new.total)}, but must be at least {show_coins(old.total + due)}")
     if new.total + new.locked > channel.deposits[new.payer] + channel.newest(channel.me).total:
         raise Refused("the payer's finalized deposit does not cover the voucher: deposit more, or wait until a new deposit is final")
     if not has_signed(channel.terms.parties[new.payer], voucher_digest(channel.terms, channel.terms.id, new), signed.signature):
@@ -162,7 +162,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 def require_promised(lock: Lock, amount: int | None) -> None:
     """Raise Refused if a hash-locked payment differs from the billed amount. This stops a payer from underpaying for a secret."""
     if amount is not None and amount != lock.amount:
-        raise Refused(f"the hash lock's amount differs from the {show_coins(amount)} coins that the payee requested: pay that amount")
+        raise Refused(f"the hash lock's amount differs from the {coins_text(amount)} that the payee requested: pay that amount")
 
 
 def balances_at_end(channel: Channel, now: int) -> tuple[int, int]:

@@ -10,7 +10,7 @@ from shard.rollup.rules import Output
 from shardnet.apps.rollup.contract import HISTORY_ADVICE, Settlement, State
 from shardnet.apps.rollup.ledger import Ledger
 from shardnet.apps.rollup.posted import BLOCKS_MAX, Batch
-from shardnet.client.format import counted, show_coins
+from shardnet.client.format import coins_text, counted
 from shardnet.client.gas import latest_rules
 from shardnet.client.sender import NotCompleted
 
@@ -199,7 +199,7 @@ class Follower:
             cost_max=bond // COST_PART,
             is_due=lambda: settlement.state().batches > index and not settlement.is_over(index),
         ):
-            yield f"batch {index} has fallen: {batch.poster} loses its bond, and the challenger gets {show_coins(bond // 2)} coins"
+            yield f"batch {index} has fallen: {batch.poster} loses its bond, and the challenger gets {coins_text(bond // 2)}"
         elif settlement.state().batches <= index:
             yield f"batch {index} has fallen: somebody else was faster"
         elif settlement.is_over(index):

@@ -17,7 +17,7 @@ from shardnet.apps.rollup.follower import BlockReplaced, Follower
 from shardnet.apps.rollup.ledger import Entry, Ledger
 from shardnet.apps.rollup.posted import BLOCKS_MAX
 from shardnet.client.blocks import final_block
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 
 BATCH_BYTES_MAX = 100_000
 OPEN_MAX = 64
@@ -220,7 +220,7 @@ class Poster:
         account = "0x" + terms.sequencer.hex()
         if int(self._settlement.rpc.call("eth_getBalance", account, "latest"), 16) < terms.bond:
             remedy = f"send it coins, or wait for {window_end}" if state.batches > state.settled else "send it coins"
-            raise UserError(f"the sequencer {account} lacks the {show_coins(terms.bond)} coins for a bond: {remedy}")
+            raise UserError(f"the sequencer {account} lacks the {coins_text(terms.bond)} for a bond: {remedy}")
 
     def _next_batch(self, previous: Output) -> tuple[list[Entry], bool]:
         """Return the blocks for the next batch to post, and whether that batch is full."""

@@ -14,7 +14,7 @@ from shardnet.apps.rollup.contract import NAME, Settlement
 from shardnet.apps.rollup.posted import Batch
 from shardnet.apps.settling import TRANSACTION_TIMEOUT_SECONDS, Progress, awaiting_credit, event_number, show_duration
 from shardnet.client.blocks import block_at
-from shardnet.client.format import counted, show_coins
+from shardnet.client.format import coins_text, counted
 from shardnet.client.idle_chains import Ticker, is_idle
 from shardnet.client.logs import HistoryMissing
 from shardnet.client.outbox import transfer
@@ -105,7 +105,7 @@ def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str,
         raise NotCompleted(f"{error} ({caution}; to void it, send yourself 0 coins on the rollup with that nonce)") from error
     if int(settlement.read("owed", receiver), 16):
         yield from settlement.retry_payout(key, receiver, "retry", receiver)
-    yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {settlement.shard}", {"to": receiver, "amount": amount})
+    yield Step("paid", f"{coins_text(amount)} paid to {receiver} on shard {settlement.shard}", {"to": receiver, "amount": amount})
 
 
 def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Iterator[Step]:

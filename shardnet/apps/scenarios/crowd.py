@@ -13,6 +13,7 @@ from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.client.api.beacon import get_head
 from shardnet.client.api.parameters import get_parameters
+from shardnet.client.format import counted
 from shardnet.client.rpc import CallRefused
 
 NOTE = b"\x01" * 1_024
@@ -157,7 +158,7 @@ class _Lane:
         blocks = self.height - self._served_height
         if time.monotonic() > self._payments.deadline(self._served_height) and blocks >= STUCK_BLOCKS:
             raise NotPlayed(
-                f"shard {self._chain.shard} has mined none of the pending payments in {blocks:,} blocks, although they offer "
+                f"shard {self._chain.shard} has mined none of the pending payments in {counted(blocks, 'blocks')}, although they offer "
                 f"{FEE_MAX / 10**9:g} gwei per gas: stop any other load on the network, and run the scenario again"
             )
 

@@ -14,7 +14,7 @@ from shardnet.apps.zk.api import AccountQuery, Acknowledged, NextNonce, Submissi
 from shardnet.apps.zk.contract import FEE_WEI, Request
 from shardnet.apps.zk.rules.ledger import InvalidOperation, Ledger
 from shardnet.apps.zk.rules.operations import FORCED, TRANSFER, WITHDRAWAL, Operation
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 
 PENDING_BATCHES_MAX = 8
 """The pool takes operations for this many batches. With the default exit time, all are proven before a later request is urgent."""
@@ -71,7 +71,7 @@ class Pool:
             if len(self._pending) + len(self._invalid) >= PENDING_BATCHES_MAX * self._slots:
                 raise PoolFull(f"the operator's backlog is full ({PENDING_BATCHES_MAX} batches are waiting): try again in a minute")
             if operation.kind not in (TRANSFER, WITHDRAWAL) or operation.fee != FEE_WEI:
-                raise InvalidOperation(f"the operation is not a transfer or withdrawal, or its fee is not {show_coins(FEE_WEI)} coins")
+                raise InvalidOperation(f"the operation is not a transfer or withdrawal, or its fee is not {coins_text(FEE_WEI)}")
             if any(self._endangers(request, operation.sender) for request in self._waiting):
                 raise InvalidOperation("the sender has a pending forced withdrawal or key change: wait for the batch that includes it")
             self._check(submission)

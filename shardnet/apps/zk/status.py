@@ -6,7 +6,7 @@ from shardnet.apps.settling import show_duration
 from shardnet.apps.zk.contract import ZkContract
 from shardnet.apps.zk.replica import Replica
 from shardnet.apps.zk.rules.versions import VOIDED_NONCES
-from shardnet.client.format import counted, show_coins
+from shardnet.client.format import coins_text, counted
 
 KEEPS_SIGNATURES = (
     "this rollup has the circuit of shardnet 0.3.0, in which a forced withdrawal does not void signatures: "
@@ -41,7 +41,7 @@ def describe(contract: ZkContract, owner: str | None) -> tuple[dict[str, object]
     }
     lines = [
         f"operator {operator}, {counted(state.batches, 'batches')} of {counted(slots, 'slots')}, exit after {show_duration(exit_seconds)}",
-        f"{counted(state.accounts, 'accounts')}, {show_coins(coins)} coins in the contract",
+        f"{counted(state.accounts, 'accounts')}, {coins_text(coins)} in the contract",
     ]
     if state.is_frozen:
         lines.append("the rollup is frozen: get your coins with `zk exit`")
@@ -61,9 +61,9 @@ def _describe_account(contract: ZkContract, owner: str) -> tuple[dict[str, objec
     has_exited = contract.view("hasExited", index)
     owed = contract.owed(owner)
     balance = 0 if has_exited else account.balance
-    line = f"{owner} is account {index}, with {show_coins(balance)} coins and nonce {account.nonce}" + "; it has exited" * has_exited
+    line = f"{owner} is account {index}, with {coins_text(balance)} and nonce {account.nonce}" + "; it has exited" * has_exited
     if owed:
-        line += f"; it has rejected {show_coins(owed)} coins, which the contract's withdraw pays"
+        line += f"; it has rejected {coins_text(owed)}, which the contract's withdraw pays"
     if not VOIDED_NONCES[ledger.version]:
         line += f"\nwarning: {KEEPS_SIGNATURES}"
     return {"index": index, "balance": balance, "nonce": account.nonce, "exited": has_exited, "owed": owed}, line

@@ -21,7 +21,7 @@ from shardnet.apps.zk.rules.operations import FORCED, SIGNED, TRANSFER, WITHDRAW
 from shardnet.apps.zk.rules.schnorr import Signer
 from shardnet.apps.zk.rules.versions import NONCES_AHEAD_MAX, VOIDED_NONCES
 from shardnet.apps.zk.status import KEEPS_SIGNATURES, describe_deadline
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 from shardnet.client.sender import NotCompleted, load_account, poll
 from shardnet.client.sent.guard import handling, note_sent
 from shardnet.client.tracker import ADVICE, Step
@@ -70,14 +70,14 @@ class Wallet:
         hash = yield from self.contract.call(self._key, "deposit", self.signer.key, value=amount + fees)
         with awaiting_credit(hash):
             state = yield from self._await_request(hash)
-        sentence = f"{show_coins(amount)} coins credited on the rollup, for {show_coins(fees)} coins of fees"
+        sentence = f"{coins_text(amount)} credited on the rollup, for {coins_text(fees)} of fees"
         yield Step("credited", sentence, {"amount": amount, "fees": fees, "batches": state.batches})
 
     def send(self, url: str | None, receiver: str, amount: int) -> Iterator[Step]:
         """Transfer `amount` wei through the operator at `url`."""
         self._sync_unfrozen()
         yield from self._submit(url, Operation(TRANSFER, self._index(self._address), self._index(receiver), FEE_WEI, amount), receiver)
-        yield Step("proven", f"the shard has verified {show_coins(amount)} coins to {receiver}", {"to": receiver, "amount": amount})
+        yield Step("proven", f"the shard has verified {coins_text(amount)} to {receiver}", {"to": receiver, "amount": amount})
 
     def withdraw(self, url: str | None, amount: int) -> Iterator[Step]:
         """Withdraw `amount` wei through the operator at `url`."""
@@ -120,7 +120,7 @@ class Wallet:
             if request.account == index and request.charge:
                 yield from contract.call(self._key, "refund", place)
                 total += (amount := Operation.decode(request.word).amount + request.charge)
-                yield Step("refunded", f"a waiting request is refunded with {show_coins(amount)} coins", {"amount": amount})
+                yield Step("refunded", f"a waiting request is refunded with {coins_text(amount)}", {"amount": amount})
         account, path = self._replica.ledger.open(index)
         if account.balance and not contract.view("hasExited", index):
             yield from contract.call(self._key, "exit", index, *account, path)
@@ -137,7 +137,7 @@ class Wallet:
 
     def _describe_empty_account(self) -> str:
         if owed := self.contract.owed(self._address):
-            return f"{self._address} rejected its payout of {show_coins(owed)} coins: collect it with the contract's withdraw function"
+            return f"{self._address} rejected its payout of {coins_text(owed)}: collect it with the contract's withdraw function"
         return f"{self._address} has no coins left in the rollup, so there is nothing to exit with: check its balance on the shard"
 
     def _freeze(self) -> Iterator[Step]:
@@ -276,4 +276,4 @@ class Wallet:
         address = self._address
         if contract.owed(address):
             yield from contract.retry_payout(self._key, address, "withdraw", address, NATIVE_COIN, address)
-        yield Step("paid", f"{show_coins(amount)} coins paid to {address} on shard {contract.shard}", {"to": address, "amount": amount})
+        yield Step("paid", f"{coins_text(amount)} paid to {address} on shard {contract.shard}", {"to": address, "amount": amount})

@@ -9,7 +9,7 @@ import click
 from primitives.api.accounts import ShardBalance
 from shardnet.cli.options import ADDRESS, on_network, open_client, print_json
 from shardnet.client.api.accounts import get_balances
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 
 _UNHOSTED = "not hosted by this node or its connected peers"
 
@@ -25,10 +25,10 @@ def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, 
         print_json({"address": address, "shards": [_as_json(entry) for entry in balances.shards], "total": str(balances.total)})
         return
     for entry in balances.shards:
-        amount = _UNHOSTED if entry.balance is None else f"{show_coins(entry.balance)} coins, nonce {entry.nonce}"
+        amount = _UNHOSTED if entry.balance is None else f"{coins_text(entry.balance)}, nonce {entry.nonce}"
         click.echo(f"shard {entry.shard} (chain id {entry.chain_id}): {amount}")
     is_partial = any(entry.balance is None for entry in balances.shards)
-    click.echo(f"total: {show_coins(balances.total)} coins" + (", on the other shards only" if is_partial else ""))
+    click.echo(f"total: {coins_text(balances.total)}" + (", on the other shards only" if is_partial else ""))
 
 
 def _as_json(entry: ShardBalance) -> dict[str, object]:

@@ -18,7 +18,7 @@ from shardnet.cli.sending import sends
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
 from shardnet.client.api.network import get_shard_count
-from shardnet.client.format import counted, show_coins, with_checksum
+from shardnet.client.format import coins_text, coins_that, counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
 from shardnet.client.sent.guard import end_preparation
 from shardnet.client.tracker import Step, run_steps, wait_for_value
@@ -240,7 +240,7 @@ def open_channel(
         wait_for_value(is_ready, "the deposit is not in a final block", TRANSACTION_TIMEOUT_SECONDS)
         account.party.refresh(channel.terms.id)
         name = "0x" + channel.terms.id.hex()
-        yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
+        yield Step("open", f"{coins_that(before + deposit)} ready in payment channel {name}", {"channel": name})
 
     print_steps(steps(), as_json)
 
@@ -291,7 +291,7 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
         if each.is_unbacked:
             click.echo("  takes no payments, because its deposit is not on this chain: pay open starts a new channel")
         if coins:
-            click.echo(f"  {show_coins(coins)} coins could not be paid to shard {each.terms.shards[each.me]}: pay close tries it again")
+            click.echo(f"  {coins_text(coins)} could not be paid to shard {each.terms.shards[each.me]}: pay close tries it again")
     if not found:
         click.echo("no payment channels")
 
@@ -338,7 +338,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         if waiting := home.owed(me, shard):
             yield from home.withdraw(key, me, shard)
             if home.owed(me, shard):
-                raise NotCompleted(f"{show_coins(waiting)} coins cannot be paid to you on shard {shard} now: run `pay close` again later")
+                raise NotCompleted(f"{coins_text(waiting)} cannot be paid to you on shard {shard} now: run `pay close` again later")
         account.party.refresh(channel)
         yield _closed(home, found)
 
@@ -362,7 +362,7 @@ def _closed(home: Home, channel: Channel) -> Step:
         is_held = amount > 0 and home.owed(address, shard) >= amount
         verb = "are held until pay close retries, for" if is_held else "went to" if shard == terms.home else "were sent to"
         who = with_checksum("0x" + address.hex())
-        parts.append(f"{show_coins(amount)} coins {verb} {f'you ({who})' if party == channel.me else who} on shard {shard}")
+        parts.append(f"{coins_text(amount)} {verb} {f'you ({who})' if party == channel.me else who} on shard {shard}")
         details.append({"address": "0x" + address.hex(), "shard": shard, "amount": amount, "held": is_held})
     return Step("closed", f"payment channel {name} is over: {', and '.join(parts)}", {"channel": name, "payouts": details})
 
@@ -370,7 +370,7 @@ def _closed(home: Home, channel: Channel) -> Step:
 def _balances(channel: Channel) -> str:
     mine = channel.balances()[channel.me]
     theirs = channel.balances()[1 - channel.me]
-    return f"you hold {show_coins(mine)} coins, and 0x{channel.terms.parties[1 - channel.me].hex()} holds {show_coins(theirs)}"
+    return f"you hold {coins_text(mine)}, and 0x{channel.terms.parties[1 - channel.me].hex()} holds {show_coins(theirs)}"
 
 
 def _as_json(channel: Channel) -> dict[str, object]:

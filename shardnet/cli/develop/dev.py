@@ -29,6 +29,7 @@ from shardnet.cli.other_network import name_holder
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.warnings import is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
+from shardnet.client.format import counted
 from shardnet.client.hints import shell_word
 from shardnet.cluster.fork_options import RULES_MIN, fork_title
 from shardnet.cluster.layout import SHARDS_MAX
@@ -212,7 +213,7 @@ def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, deli
 def accounts_text(settings: Settings, description: Description) -> list[str]:
     """Return the lines that list a network's accounts and addresses."""
     mnemonic = f" (mnemonic: {TEST_MNEMONIC})" if settings.mnemonic is None else ""
-    lines = [f"Test accounts, with {description['coins']:,} coins on each shard at genesis{mnemonic}"]
+    lines = [f"Test accounts, with {counted(description['coins'], 'coins')} on each shard at genesis{mnemonic}"]
     lines += [f"  {index:>2}  {each['address']}  {each['privateKey']}" for index, each in enumerate(description["accounts"])]
     lines += ["", *(f"shard {each['shard']:<3} {each['url']}  chain id {each['chainId']}" for each in description["shards"])]
     for fork in description.get("forks", ()):

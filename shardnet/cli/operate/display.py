@@ -14,7 +14,7 @@ from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.options import print_json
-from shardnet.client.format import counted, show_coins, show_gas_price
+from shardnet.client.format import coins_text, counted, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks, read_message_limit
 from shardnet.cluster.generation.configs import verifying_nodes
@@ -84,7 +84,7 @@ def _print_accounts(layout: Layout) -> None:
     else:
         click.echo(f"\nTest accounts of the network's own mnemonic{f', which is in {layout.accounts}' if own.mnemonic else ''}:")
     for i, account in enumerate((own or PUBLIC).numbered):
-        detail = account.key if own is None else f"{show_coins(own.balances[account.address.lower()])} coins on every shard at genesis"
+        detail = account.key if own is None else f"{coins_text(own.balances[account.address.lower()])} on every shard at genesis"
         click.echo(f"  {i}  {account.address}  {detail}")
 
 
@@ -170,7 +170,7 @@ class LineDisplay:
             return
         for status in statuses:
             if status is not None:
-                click.echo(f"node {status.index}  {status.peers} peers  " + "  ".join(_line(status)))
+                click.echo(f"node {status.index}  {counted(status.peers, 'peers'):7}  " + "  ".join(_line(status)))
         down = [str(node) for node, status in zip(self._options.here, statuses, strict=True) if status is None]
         if down:
             click.echo(f"no answer from node {', '.join(down)}")

@@ -20,7 +20,7 @@ from shardnet.client.api.economy import get_economy
 from shardnet.client.api.parameters import get_economy_parameters
 from shardnet.client.api.reading import parse
 from shardnet.client.api.staking import get_proposals
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 from shardnet.client.rpc import Client
 from shardnet.client.staking.requests import StakingClient, require_shard, reworded, validator_key
 from shardnet.client.tracker import ADVICE, Step
@@ -54,7 +54,7 @@ def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) ->
 def _as_text(proposal: GovernanceProposal) -> str:
     what = printable(f"{proposal.parameter} = {proposal.value}")
     if proposal.payment is not None:
-        what = f"pay {show_coins(proposal.value)} coins to {proposal.payment.to} on shard {proposal.payment.shard}"
+        what = f"pay {coins_text(proposal.value)} to {proposal.payment.to} on shard {proposal.payment.shard}"
     part = 100 * proposal.votes / (proposal.all_votes or 1)
     until = f"closes after epoch {proposal.closes}"
     if proposal.passed:
@@ -117,7 +117,7 @@ def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | 
         treasury = get_economy(client).closing.treasury
         most = treasury * get_economy_parameters(client).spend_bp // BP
         if pay > most:
-            yield Step(ADVICE, f"the payment is cut to what the treasury may pay when it is due: now that is {show_coins(most)} coins")
+            yield Step(ADVICE, f"the payment is cut to what the treasury may pay when it is due: now that is {coins_text(most)}")
 
 
 @gov.command(epilog="Example: shardnet gov vote --validator 1 --proposal 1")

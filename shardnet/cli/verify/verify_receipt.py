@@ -17,7 +17,7 @@ from primitives.support.json_files import MALFORMED, parse_json
 from primitives.support.texts import decode_text
 from shardnet.cli.option_types import UserPath
 from shardnet.cli.options import as_json, print_json
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text, show_coins
 
 STANDARD_INPUT = Path("-")
 PROOF_FILE_BYTES_MAX = 2 * PROOF_BYTES_MAX + 65_536
@@ -138,7 +138,7 @@ def _print_report(proven: SentReceipt) -> None:
     receipt = proven.receipt
     click.echo(f"message 0x{proven.id.hex()} was sent and is final")
     click.echo(f"  message {receipt.nonce} from shard {receipt.source} to shard {receipt.destination}, kind {receipt.kind}")
-    click.echo(f"  0x{receipt.sender.hex()} to 0x{receipt.to.hex()}: {show_coins(receipt.amount)} coins, {show_coins(receipt.fee)} for gas")
+    click.echo(f"  0x{receipt.sender.hex()} to 0x{receipt.to.hex()}: {coins_text(receipt.amount)}, {show_coins(receipt.fee)} for gas")
     click.echo(f"  sent up to block {proven.shard_block.number} of shard {receipt.source} (0x{proven.shard_block.hash().hex()})")
     final = f"final with block {proven.final_block.height}"
     click.echo(f"  recorded by beacon block {proven.beacon_block.height} (0x{proven.beacon_root.hex()}), {final}")

@@ -16,7 +16,7 @@ from shardnet.client.advice import funding_advice
 from shardnet.client.api.network import get_shard_count
 from shardnet.client.calls import call_object, submit
 from shardnet.client.deployment import Deployment, deploy_everywhere
-from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.format import coins_text, show_coins, with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.client.tracker import Step
@@ -56,7 +56,7 @@ def deploy_adapter(client: Client, build: AdapterBuild, sender: str, pool_wei: i
         if receipt["status"] != "0x1":
             raise NotCompleted(f"the transfer {hash} to the pool on shard {shard} failed: try again")
         details: dict[str, object] = {"shard": shard, "hash": hash, "amount": str(lacking[shard])}
-        yield Step("funded", f"added {show_coins(lacking[shard])} coins to the pool on shard {shard}: {hash}", details)
+        yield Step("funded", f"added {coins_text(lacking[shard])} to the pool on shard {shard}: {hash}", details)
 
 
 def ids_of(rpc: ShardClient, address: str, shard_count: int) -> list[int]:
@@ -85,6 +85,6 @@ def _pay(client: Client, shard: int, sender: str, to: str, wei: int) -> str:
     rpc = ShardClient(client, shard)
     call = call_object(sender, to, wei, b"")
     if (balance := int(rpc.call("eth_getBalance", call["from"], "pending"), 16)) <= wei:
-        funds = f"account {call['from']} has {show_coins(balance)} coins on shard {shard}, too few to add {show_coins(wei)} to the pool"
+        funds = f"account {call['from']} has {coins_text(balance)} on shard {shard}, too few to add {show_coins(wei)} to the pool"
         raise UserError(f"{funds}: choose a smaller pool, or {funding_advice(client, call['from'], shard)}")
     return submit(rpc, sender, call, int(rpc.call("eth_estimateGas", call), 16))

@@ -14,7 +14,7 @@ from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.client.api.network import get_shard_count
 from shardnet.client.api.parameters import get_parameters
 from shardnet.client.api.staking import get_stakes, get_staking_outcome, send_operation
-from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.format import coins_text, with_checksum
 from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
@@ -154,11 +154,11 @@ class StakingClient:
         who = f"{with_checksum(account)} on shard {self.shard}"
         facts = []
         if shares:
-            facts.append(f"{who} has delegated {show_coins(ready.delegated)} coins to validator {validator}")
+            facts.append(f"{who} has delegated {coins_text(ready.delegated)} to validator {validator}")
         elif ready.delegated:
-            facts.append(f"validator {validator} could not take the delegation of {show_coins(ready.delegated)} coins")
+            facts.append(f"validator {validator} could not take the delegation of {coins_text(ready.delegated)}")
         if paid or ready.undelegated:
-            facts.append(f"{who} got {show_coins(paid)} coins back")
+            facts.append(f"{who} got {coins_text(paid)} back")
         details = {"order": order, "account": account, "validator": validator, "shares": str(shares), "paid": str(paid)}
         yield Step("settled", f"settled order {order}: {', and '.join(facts)}", details | steps["included"].details)
 
@@ -267,7 +267,7 @@ def describe_instruction(kind: str, validator: int, fields: Mapping[str, Any]) -
         case "LEAVE":
             return f"validator {validator} is leaving: its owner gets the stake back after the unbonding period"
         case "REDUCE":
-            return f"validator {validator} withdraws {show_coins(fields['value'])} coins: its owner gets them after the unbonding period"
+            return f"validator {validator} withdraws {coins_text(fields['value'])}: its owner gets them after the unbonding period"
         case "COMMISSION":
             return f"validator {validator} set its commission to {fields['value'] / 100:g} %: an increase applies after a delay"
         case _:

@@ -8,7 +8,7 @@ from typing import Any
 
 from primitives.api.messages import CrossShardMessage
 from primitives.support.texts import printable
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text
 
 Json = dict[str, Any]
 OUTBOX = f"0x{0x5A01:040x}"
@@ -75,9 +75,9 @@ def message_node(message: CrossShardMessage, state: str, where: str) -> Node:
     }
     text = f"{kind} to shard {message.destination}{where}"
     if kind == "result" and message.amount:
-        text += f", refunds {show_coins(message.amount)} coins to {abbreviated(message.refund_to)}"
+        text += f", refunds {coins_text(message.amount)} to {abbreviated(message.refund_to)}"
     elif kind in ("transfer", "refund"):
-        text += f", {show_coins(message.amount)} coins for {abbreviated(message.to)}"
+        text += f", {coins_text(message.amount)} for {abbreviated(message.to)}"
     if kind == "transfer" and _is_from_alias(message):
         text += " from its alias"
     return Node(text, fields)

@@ -24,6 +24,7 @@ from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.settings.config_text import parse_config
 from shardnet.client.files import sole_writer
+from shardnet.client.format import counted
 from shardnet.cluster.accounts.alloc import save_alloc
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
 from shardnet.cluster.fork_options import fork_parameters
@@ -66,7 +67,9 @@ def write_network(
     check_keep(options)
     check_supply(options, accounts or PUBLIC, alloc)
     if hosts and len(hosts) != options.nodes:
-        raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
+        raise InvalidConfig(
+            "--hosts", f"the list names {len(hosts)} hosts for {counted(options.nodes, 'nodes')}: give one per node, or omit --nodes"
+        )
     secret_keys = [_draw_secret_key() for _ in range(options.validators)]
     genesis = _make_genesis(replace(options, dev_controls=True) if allows_controls else options, secret_keys, accounts or PUBLIC, alloc)
     layout = Layout(out)

@@ -8,6 +8,7 @@ from itertools import chain
 from pathlib import Path
 
 from primitives.support.tables import SHOWN_CHARACTERS_MAX, Row, Table, column_name, is_address
+from shardnet.client.format import counted
 
 _ADDRESS = ("address", "account")
 _SHARD = ("shard", "home")
@@ -59,6 +60,6 @@ def _shard(table: Table, row: Row, column: int, shards: int) -> int:
     cell = table.cell(row, column, "shard")
     number = float(cell.replace(",", ".")) if _NUMBER.fullmatch(cell) else None
     if number is None or number not in range(shards):
-        remedy = f"write a number from 0 to {shards - 1}, because this run has {shards} shards"
+        remedy = f"write a number from 0 to {shards - 1}, because this run has {counted(shards, 'shards')}"
         raise table.error(f"has {cell[:SHOWN_CHARACTERS_MAX]!r} as its shard: {remedy}", row.line)
     return int(number)

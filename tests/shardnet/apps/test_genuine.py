@@ -187,5 +187,5 @@ def test_token_that_charges_more_than_a_message_costs_is_refused(dev, capsys):
     for shard in (0, 1):
         dev("anvil_setCode", address, f"0x67{COIN:016x}5f5260205ff3", shard=shard)
     assert run("token", "send", address, "--from", 0, "--to", 1, "--amount", 1, "--to-shard", 1, "--rpc", dev.url) == 1
-    assert "charges 1 coins for a transfer" in capsys.readouterr().err
+    assert "charges 1 coin for a transfer" in capsys.readouterr().err
     assert dev.balance(bytes.fromhex(address[2:])) == 0

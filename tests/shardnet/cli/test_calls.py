@@ -168,7 +168,7 @@ def test_failed_call_with_a_callback_reports_the_refund_recipient() -> None:
     steps, told = TransactionTracker(calling(lives), call(callback_gas=50_000), 60.0).steps(), []
     with pytest.raises(NotCompleted) as failed:
         told.extend(step.name for step in steps)
-    assert str(failed.value) == f"the call failed on shard 1: 1 coins returned to 0x{'77' * 20} on shard 0"
+    assert str(failed.value) == f"the call failed on shard 1: 1 coin returned to 0x{'77' * 20} on shard 0"
     assert told[4:] == ["failed", "crosslinked", "callback", "finalized"]
 
 

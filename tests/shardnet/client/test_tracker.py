@@ -167,7 +167,7 @@ def test_insufficient_funds_error_shows_coins_and_suggests_the_faucet(value: int
     with pytest.raises(UserError) as refused:
         names(fake, wanted(value=value, shard=1, to_shard=1))
     account = TEST_ACCOUNTS[0].address
-    assert f"account {account} has 1 coins on shard 1 and needs at least {needed}: send less, or get 100 more with" in str(refused.value)
+    assert f"account {account} has 1 coin on shard 1 and needs at least {needed}: send less, or get 100 more with" in str(refused.value)
     assert f"faucet {account} --shard 1" in str(refused.value)
     assert "eth_sendRawTransaction" not in {method for method, _, _ in fake.asked}
 
@@ -186,7 +186,7 @@ def test_faucet_is_not_suggested_if_the_shortfall_exceeds_its_grant() -> None:
 
 
 def test_insufficient_funds_error_on_a_rollup_names_the_rollup() -> None:
-    with pytest.raises(UserError, match=r"has 1 coins on the rollup and needs at least 2: send less$"):
+    with pytest.raises(UserError, match=r"has 1 coin on the rollup and needs at least 2: send less$"):
         names(client(), wanted(value=2 * 10**18, shard=1, to_shard=1, chain="the rollup"))
 
 

@@ -24,6 +24,7 @@ from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of
 from shardnet.client.api.parameters import get_economy_parameters
 from shardnet.client.api.staking import get_proposals, get_stakes
+from shardnet.client.format import counted
 from shardnet.scenario import Actor, Cell, InvalidParameter, Parameter, Stage, Story, Table, counted, show_bp
 
 MEASURES_NETWORK = True
@@ -113,7 +114,7 @@ class _Schedule:
         yield from _until(epochs, epochs.now + SETTLING_EPOCHS + EPOCHS - delay)
         stage.tell(f"Validator 0 proposes to burn {show_bp(new)} of the fees, not {show_bp(self.burned)}, and the others agree.")
         self.change = _vote(stage, new)
-        stage.tell(f"The result applies {delay} epochs after the proposal, in epoch {self.change}.")
+        stage.tell(f"The result applies {counted(delay, 'epochs')} after the proposal, in epoch {self.change}.")
         yield from _until(epochs, self.change)
         self.burned = _policy(stage).burn_bp
         result = "The new policy is in force" if self.burned == new else "The proposal has not taken effect"

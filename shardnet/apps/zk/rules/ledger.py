@@ -24,7 +24,7 @@ from shardnet.apps.zk.rules.poseidon import RATE
 from shardnet.apps.zk.rules.schnorr import is_signed
 from shardnet.apps.zk.rules.tree import ACCOUNTS_MAX, LEVELS, TOP_LEVELS, Account, Opening, Tree
 from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES, stand_in
-from shardnet.client.format import show_coins
+from shardnet.client.format import coins_text, show_coins
 
 _FIELDS = {
     EMPTY: (),
@@ -167,7 +167,7 @@ class Ledger:
             raise InvalidOperation(f"the nonce is {operation.nonce}, but the account's next one is {nonce}: sign again with that nonce")
         if (cost := operation.amount + operation.fee) > balance:
             raise InvalidOperation(
-                f"amount plus fee is {show_coins(cost)} coins, but the balance is {show_coins(balance)}: lower the amount or deposit more"
+                f"amount plus fee is {coins_text(cost)}, but the balance is {show_coins(balance)}: lower the amount or deposit more"
             )
         if not is_signed(key, self.rollup, operation.message, operation.signature):
             raise InvalidOperation("the signature is invalid: sign for this rollup, with the key from the account's latest deposit")

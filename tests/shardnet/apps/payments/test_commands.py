@@ -103,7 +103,8 @@ def test_payment_series_larger_than_the_deposit_pays_nothing(play, tmp_path, coi
     id = play.open(ALICE, HUB, coins)
     onward = ("--to", play.servers[BOB].url) if through_hub else ()
     done = run(tmp_path, ALICE, "send", "0x" + id.hex(), "--amount", "1", "--count", str(count), *onward)
-    assert f"nothing is paid: {coins} coins are left, enough for {coins} of {count} payments" in done
+    left = "1 coin is" if int(coins) == 1 else f"{coins} coins are"
+    assert f"nothing is paid: {left} left, enough for {coins} of {count} payments" in done
     assert play.hub.store.channel(id).balances() == (coins * COIN, 0)
 
 
