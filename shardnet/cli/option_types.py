@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import Any
 
 import click
@@ -73,6 +74,8 @@ class Percents(click.ParamType[tuple[int, ...]]):
     name = "percents"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, ...]:
+        if re.search(r"\d,(\d%|0\d)", str(value)):
+            self.fail(f"a comma in {value!r} may be part of a number: write whole shares, each with its sign, as in 2%,5%", param, ctx)
         return tuple(Percent().convert(word.strip(), param, ctx) for word in str(value).split(","))
 
 

@@ -1,4 +1,4 @@
-"""Paths that start with ~, where no shell expands it, and the files that `@` names."""
+"""Values as users type them: paths with a ~ that no shell expands, the files that `@` names, and lists."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ import pytest
 
 from node.config import load_config
 from shardnet.cli.named_accounts import read_mnemonic
-from shardnet.cli.option_types import UserPath
+from shardnet.cli.option_types import Percents, UserPath
 from shardnet.cli.options import SENDER, url_or_file
 from tests.shardnet.cli.test_conventions import parameters
 
@@ -50,3 +50,10 @@ def test_settings_and_their_variables_expand_the_home_folder(home):
     loaded = load_config(config, {"SHARDNET_LOG_FILE": "~/log", "SHARDNET_COMPILERS": '["~/solc"]'})
     assert (loaded.genesis, loaded.data_dir, loaded.abi) == (home / "genesis.json", home / "node" / "~", (home / "out",))
     assert (loaded.log_file, loaded.compilers) == (home / "log", (home / "solc",))
+
+
+@pytest.mark.parametrize("text", ["2,5%", "10%,12,5%", "1,05"])
+def test_decimal_comma_does_not_become_two_shares(text):
+    assert Percents().convert("2%,5%", None, None) == Percents().convert("2,5", None, None) == (2, 5)
+    with pytest.raises(click.BadParameter, match="may be part of a number"):
+        Percents().convert(text, None, None)
