@@ -13,7 +13,7 @@ from primitives.api.accounts import AccountPage, Supply
 from primitives.errors import UserError
 from shardnet.cli.options import on_network, open_client, print_json
 from shardnet.client.api.accounts import get_accounts_page, get_supply
-from shardnet.client.format import coins_text, counted, show_coins
+from shardnet.client.format import coins_text, show_coins
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 
 PAGE_ACCOUNTS = 1000
@@ -113,11 +113,9 @@ def _texts(values: dict[str, Any]) -> dict[str, Any]:
 def _print_report(beacon: dict[str, Any], shards: list[dict[str, Any]], terms: dict[str, int], is_sound: bool) -> None:
     click.echo(f"as of beacon block {beacon['number']} ({beacon['root']})")
     for shard in shards:
-        verb = "holds" if shard["accounts"] == 1 else "hold"
+        holders = "1 account holds" if shard["accounts"] == 1 else f"{shard['accounts']} accounts hold"
         verdict = "adds up" if shard["ok"] else f"DOES NOT ADD UP: the beacon chain records {show_coins(shard['supply'])}"
-        click.echo(
-            f"shard {shard['shard']} block {shard['block']}: {counted(shard['accounts'], 'accounts').replace(',', '')} {verb} {coins_text(shard['sum'])}, {verdict}"
-        )
+        click.echo(f"shard {shard['shard']} block {shard['block']}: {holders} {coins_text(shard['sum'])}, {verdict}")
     for name in ("shards", "in_flight", "stakes", "unclaimed", "fee_pool", "treasury"):
         click.echo(f"  + {name.replace('_', ' '):10} {show_coins(terms[name])}")
     for sign, name in (("=", "genesis"), ("+", "issued"), ("-", "burned")):

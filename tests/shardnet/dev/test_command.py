@@ -65,7 +65,7 @@ def test_a_state_file_restores_options_chains_and_pools(saved: bytes, tmp_path: 
         assert (last, dev.balance(bytes.fromhex(last[2:]), 2)) == ("0x71bE63f3384f5fb98995898A86B02Fb2426c5788", 10**22)
         dev.send_across(1)
         assert (dev.balance(RECEIVER, 1), dev.balance(RECEIVER, 2), dev.heights()) == (6, 3, [3, 3, 2])
-        with pytest.raises(CallRefused, match=r"exceeds the 1 blocks .* because the blocks up to 2 come from the state file"):
+        with pytest.raises(CallRefused, match=r"exceeds the 1 block .* because the blocks up to 2 come from the state file"):
             dev("anvil_rollback", 2)
         dev("anvil_reset")
         assert (dev.balance(RECEIVER, 1), dev.heights()) == (0, [1, 1, 1])

@@ -180,10 +180,10 @@ def test_skipping_continues_where_a_count_has_ended(read, count, filters):
     assert tuple(map(sum, zip(first.left_out, second.left_out, strict=True))) == whole.left_out
 
 
-def test_skipped_rows_are_not_held(tmp_path):
+def test_skipped_rows_are_not_held(tmp_path, monkeypatch):
+    monkeypatch.setattr("primitives.support.tables.detect_encoding", lambda start: "utf-8")  # Its scratch memory would hide the rows.
     path = tmp_path / "input.csv"
     path.write_text("from,to\n" + f"{A},{B}\n" * 3000 + f"{B},{C}\n")
-    read_trace(path, 1)  # The first read loads the tables of chardet.
     tracemalloc.start()
     try:
         assert read_trace(path, None, skip=3000).transfers == [(BOB, CAROL)]

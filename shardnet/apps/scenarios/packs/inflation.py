@@ -24,7 +24,6 @@ from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of
 from shardnet.client.api.parameters import get_economy_parameters
 from shardnet.client.api.staking import get_proposals, get_stakes
-from shardnet.client.format import counted
 from shardnet.scenario import Actor, Cell, InvalidParameter, Parameter, Stage, Story, Table, counted, show_bp
 
 MEASURES_NETWORK = True
