@@ -10,6 +10,7 @@ import { Network, OtherNetwork } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
 import { records } from "./lib/records.js";
 import { takeResetAdvice } from "./lib/reset.js";
+import { retryUnknown } from "./lib/retries.js";
 import { CallRefused, isPruned, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
@@ -97,6 +98,10 @@ function routeOf(hash) {
   return { view: null, path, parameters: [] };
 }
 
+/**
+ * Build and show the view of the current route. A view has a `title` and an `element`. After each poll, its `update` runs,
+ * or it is built again if its `isOutdated` returns true.
+ */
 async function show() {
   const ownId = ++navigationId;
   const { view, path, parameters } = routeOf(location.hash);
@@ -145,8 +150,10 @@ async function refresh() {
   if (current.waiting || current.retry) return show();
   const [shown, ownId] = [current, navigationId];
   records.recheck();
-  if (shown.showsChainData && (shownReverts !== network.reverts || shownRecords !== records.version || await refreshAbis())) return ownId === navigationId && show();
+  retryUnknown();
   try {
+    const hasChanged = shown.showsChainData && (shownReverts !== network.reverts || shownRecords !== records.version || await refreshAbis());
+    if (hasChanged || await shown.isOutdated?.()) return ownId === navigationId && show();
     await shown.update?.();
     shown.failed = null;
   } catch (error) {

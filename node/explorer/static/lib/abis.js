@@ -5,26 +5,32 @@
 
 import { Catalog, grouped, hasFunctions } from "./catalog.js";
 import { eventOf } from "./events.js";
+import { Unreachable } from "./rpc.js";
 import { decodeEvent, decodeValues, parametersOf, typeOf } from "./values.js";
 
 export const CONSOLE = "0x000000000000000000636f6e736f6c652e6c6f67";
-const REFRESH_MS = 2000, TIMEOUT_MS = 5000;
+const REFRESH_MS = 2000, TIMEOUT_MS = 5000, FIRST_TIMEOUT_MS = 60_000;
 
 let abis = {}, version = null, nextRefresh = 0;
 let catalog = new Catalog(abis);
 
-/** Fetch the ABIs, unless that was done recently and `isUrgent` is false. Return true if they have changed. */
+/**
+ * Fetch the ABIs, unless that was done recently and `isUrgent` is false. Return true if they have changed.
+ * Throw if they have never been read, because every contract would then look unknown, and no failed job would be found.
+ */
 export async function refreshAbis(isUrgent = false) {
   if (!isUrgent && Date.now() < nextRefresh) return false;
   nextRefresh = Date.now() + REFRESH_MS;
   try {
-    const response = await fetch("abis.json", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await fetch("abis.json", { signal: AbortSignal.timeout(version === null ? FIRST_TIMEOUT_MS : TIMEOUT_MS) });
+    if (!response.ok) throw new Error(response.statusText);
     const text = await response.text(), tag = response.headers.get("etag") ?? text; // A proxy may remove the header.
-    if (!response.ok || tag === version) return false;
+    if (tag === version) return false;
     [abis, version] = [JSON.parse(text), tag];
     catalog = new Catalog(abis);
     return true;
   } catch {
+    if (version === null) throw new Unreachable("Cannot load the ABIs from the node. The page will try again.");
     return false; // The known ABIs stay in use.
   }
 }

@@ -6,6 +6,7 @@ import { codeHashOf, hasFunctions } from "./catalog.js";
 import { DEPLOYER, latestAccount } from "./contracts.js";
 import { bytesOf } from "./format.js";
 import { namedAddresses } from "./parts.js";
+import { isTransient, unlessUnhosted } from "./rpc.js";
 
 const CANDIDATES_MAX = 200, DEPLOYMENTS_MAX = 50, SHARDS_AT_ONCE = 2, STATES_CACHED_MAX = 8;
 const BLOCKS_MAX = 10_000, BLOCKS_PER_REQUEST = 500, FRAMES_PER_REQUEST_MAX = 500, HISTORY_MS_MAX = 4000;
@@ -14,13 +15,13 @@ const hex = (number) => `0x${number.toString(16)}`;
 const folded = (name) => name.toLowerCase().replaceAll(" ", "");
 const states = cached(STATES_CACHED_MAX);
 
-/** Make an expensive call. Return null also after a timeout, because a view that fails is retried, and would repeat the call forever. */
+/** Make an expensive call. Return null if it fails, so that the search can show what it has found elsewhere. */
 const attempt = (rpc, shard, method, ...params) => rpc.shard(shard, method, ...params).catch(() => null);
 
-/** Return `[address, code]` for each contract in a shard's state. Return false, which is cached too, if the node cannot dump it. */
+/** Return `[address, code]` for each contract in a shard's state. Return false, which is cached too, if the node cannot dump it, and null if it may later. */
 async function dumpedContracts(rpc, shard) {
-  const dump = await attempt(rpc, shard, "dev_dumpState");
-  if (!dump) return false;
+  const dump = await rpc.shard(shard, "dev_dumpState").catch((error) => (isTransient(error) ? null : false));
+  if (!dump) return dump;
   const stream = new Blob([Uint8Array.from(bytesOf(dump))]).stream().pipeThrough(new DecompressionStream("gzip"));
   return Object.entries((await new Response(stream).json()).accounts).flatMap(([address, { code }]) => (code === "0x" ? [] : [[address, code]]));
 }
@@ -53,12 +54,12 @@ async function inHistory({ rpc, network }, shard) {
 
 async function onShard(app, shard, wanted) {
   const all = await inState(app, shard, wanted), history = all ? null : await inHistory(app, shard), candidates = [...new Set(all ?? history.addresses)];
-  const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => latestAccount(app, shard, address, { usesRecords: false })));
-  const found = accounts.flatMap(({ address, owners }) => {
+  const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => unlessUnhosted(latestAccount(app, shard, address, { usesRecords: false }))));
+  const found = accounts.filter(Boolean).flatMap(({ address, owners }) => {
     const abi = owners.find((owner) => wanted.has(owner?.name) && owner.origin !== "system");
     return abi ? { address, name: abi.name, shard, isProxy: abi !== owners[0], hasFunctions: owners.some(hasFunctions) } : [];
   });
-  return { found, range: history?.range, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
+  return { found, range: history?.range, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX && !accounts.includes(null) };
 }
 
 /** Return the `address`, `shard` and `codeHash` of the contracts whose code has one of these hashes, among those that a search checks. */

@@ -3,7 +3,7 @@
 import { int } from "./format.js";
 import { gapBefore } from "./gaps.js";
 import { minedTransaction } from "./related.js";
-import { isUnanswered, orNull, unlessPruned } from "./rpc.js";
+import { orNull, unlessPruned } from "./rpc.js";
 
 const lower = (text) => text?.toLowerCase();
 
@@ -17,10 +17,7 @@ export const isCancellation = ({ from, to, input, value }) => from === to && inp
 /** Return the other transaction that has a sender's `nonce`, mined or in the pool. Return null if the node knows none. */
 export async function replacementOf(rpc, shard, { hash, from, nonce, replacedBy }) {
   // A node cannot search by nonce in a state that it has pruned.
-  const byNonce = await rpc.shard(shard, "eth_getTransactionBySenderAndNonce", from, nonce).catch((error) => {
-    if (isUnanswered(error)) throw error;
-    return null;
-  });
+  const byNonce = await orNull(rpc.shard(shard, "eth_getTransactionBySenderAndNonce", from, nonce));
   const other = byNonce ?? (replacedBy ? await orNull(rpc.shard(shard, "eth_getTransactionByHash", replacedBy)) : null);
   return other?.hash === hash ? null : other;
 }

@@ -9,7 +9,7 @@ import { keccak } from "./keccak.js";
 import { addressIn, word } from "./decode.js";
 import { int, sizeOf } from "./format.js";
 import { newestLogs } from "./log_search.js";
-import { isTransient, orNull } from "./rpc.js";
+import { isTransient, orNull, unlessUnhosted } from "./rpc.js";
 
 const JOBS_MAX = 64, LOGS_MAX = 1000, CACHED_MAX = 500;
 const JOB_WORDS = 12, DONE = 2;
@@ -65,9 +65,14 @@ export const failedJobsIn = (rpc, shard, { logs }) => jobsIn(rpc, shard, { logs:
 export async function withJobs(rpc, progress) {
   const carrier = progress && await carrierOf(rpc, int(progress.source), progress);
   if (!carrier) return progress;
-  if (carrier.part !== null && isLost(progress)) return { ...progress, carrier, jobs: [await lostJob(rpc, progress, carrier)] };
+  const unknown = { shard: int(progress.destination), adapter: carrier.adapter, id: carrier.id, state: "unknown" };
+  return { ...progress, carrier, jobs: await unlessUnhosted(carriedJobs(rpc, progress, carrier)) ?? [unknown] };
+}
+
+async function carriedJobs(rpc, progress, carrier) {
+  if (carrier.part !== null && isLost(progress)) return [await lostJob(rpc, progress, carrier)];
   const shard = int(progress.destination), hasArrived = progress.state === "delivered" && await isAdapter(rpc, shard, carrier.adapter);
-  return { ...progress, carrier, jobs: hasArrived ? await readJobs(rpc, shard, carrier.adapter, JOBS_OF, carrier.id) : [] };
+  return hasArrived ? readJobs(rpc, shard, carrier.adapter, JOBS_OF, carrier.id) : [];
 }
 
 async function lostJob(rpc, progress, { adapter, id, part }) {

@@ -97,7 +97,7 @@ export function transactionList({ network, rpc }, source, base, cursor, nothing,
       for (const one of page.ranges.filter(({ first, last }) => first <= last)) one.last = Math.max(one.last, int(recent[one.shard][0]?.number ?? 0));
     }
     range.set(searchedText(page.ranges), () => searchedText(page.ranges));
-    if (!follow || (followed === page && !sequels.isPending)) return;
+    if (!follow || (followed === page && !sequels.mayChange)) return;
     sequels = await follow(page.rows);
     followed = page;
     render();

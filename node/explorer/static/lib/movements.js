@@ -8,6 +8,7 @@ import { eventOf, isCoinTransfer, TRANSFER_TOPIC } from "./events.js";
 import { int } from "./format.js";
 import { messageStatuses } from "./progress.js";
 import { minedTransaction } from "./related.js";
+import { unlessUnhosted } from "./rpc.js";
 
 export const NOBODY = `0x${"00".repeat(20)}`;
 /** The tone, the text and the explanation of each `state`. */
@@ -77,7 +78,7 @@ async function endOf(rpc, { id, token, from, to, units }) {
   };
   const [progress] = await messageStatuses(rpc, [{ id }]);
   if (progress && progress.state !== "delivered") return { state: "underway" };
-  const arrival = progress?.delivery ? await mintIn(to, id) : null;
+  const arrival = progress?.delivery ? await unlessUnhosted(mintIn(to, id)) : null;
   if (arrival) return { state: "arrived", mint: arrival };
   if (arrival === null) return { state: "unknown" };
   const { delivery, returned } = progress;

@@ -42,7 +42,7 @@ export class Network {
     this.errors = new Map();
     this.reading = new Map();
     this.jumps = 0; // times that a chain grew by more blocks than are kept, as while the tab was hidden
-    this.pending = 0;
+    this.pending = null; // messages in flight, once the channels have been read
     this.uncounted = 0; // channels that could not be read
     this.closed = 0; // channels that are full
     this.reverts = 0; // times that the development chain was seen to lose blocks
@@ -149,7 +149,8 @@ export class Network {
     const shards = this.config.shards.map((entry) => `0x${entry.shard.toString(16)}`);
     const all = shards.flatMap((source) => shards.filter((destination) => destination !== source).map((destination) => [source, destination]));
     if (all.length <= CHANNELS_MAX) return all;
-    const held = (supply?.inFlight ?? []).map((flow) => [flow.source, flow.destination]);
+    if (this.errors.has("supply")) throw this.errors.get("supply");
+    const held = supply.inFlight.map((flow) => [flow.source, flow.destination]);
     return held.filter((pair) => pair.every((chain) => int(chain) < this.shardCount)).slice(0, CHANNELS_MAX);
   }
 
@@ -198,9 +199,11 @@ export class Network {
     return times.length ? Math.min(Date.now(), Math.max(...times)) : Date.now();
   }
 
-  /** Return the transactions per second in the recent blocks of one shard, or of all. */
+  /** Return the transactions per second in the recent blocks of one shard, or of all. Return null if those could not be read. */
   rate(shard = null) {
-    const blocks = shard === null ? this.blocks.flat() : this.blocks[shard];
+    const shards = shard === null ? [...this.blocks.keys()] : [shard];
+    if (shards.some((each) => this.errors.has(each) || !this.blocks[each].length)) return null;
+    const blocks = shards.flatMap((each) => this.blocks[each]);
     const now = Date.now() / 1000;
     const recent = blocks.filter((block) => Math.abs(now - int(block.timestamp)) <= RATE_SECONDS);
     return recent.reduce((sum, block) => sum + block.transactions.length, 0) / RATE_SECONDS;

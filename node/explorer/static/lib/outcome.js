@@ -6,6 +6,7 @@ import { jobLabel, worstJob } from "./job_parts.js";
 import { attemptsOf, hasFailedJob, isSettled, jobsIn } from "./jobs.js";
 import { hasFailed, hasProblem, messageStatuses } from "./progress.js";
 import { minedTransaction } from "./related.js";
+import { lacksPeer } from "./rpc.js";
 
 const MESSAGES_FOLLOWED_MAX = 100, RESENDS_FOLLOWED_MAX = 8;
 /** No further attempts are followed after this many receipts and jobs for each message that may be followed. */
@@ -17,10 +18,11 @@ const sentIn = (receipt) => (receipt?.logs ?? []).map(sentOf).filter(Boolean);
 /**
  * Follow the messages of a mined transaction, level by level. Return the statuses of those with `problems`, the `jobs` that have not
  * succeeded, whether the transaction `hasSuccess`, whether a message `isPending`, and whether some were left unchecked (`isPartial`).
+ * `lacksShard` says that this was because a shard could not be reached.
  * Also return the `statuses` of all followed messages, and all `receipts` with their shards, causes before their effects.
  */
 export async function outcomeOf({ rpc, network }, shard, receipt, messagesMax = MESSAGES_FOLLOWED_MAX) {
-  const outcome = { hasSuccess: receipt.status === "0x1", problems: [], jobs: [], statuses: [], receipts: [], isPending: false, isPartial: false };
+  const outcome = { hasSuccess: receipt.status === "0x1", problems: [], jobs: [], statuses: [], receipts: [], isPending: false, isPartial: false, lacksShard: false };
   const entriesMax = ENTRIES_PER_MESSAGE_MAX * messagesMax;
   let depth = 0;
   const seen = new Set(), isNew = (key) => !seen.has(key) && seen.add(key);
@@ -38,10 +40,15 @@ export async function outcomeOf({ rpc, network }, shard, receipt, messagesMax = 
     const attempts = seen.size > entriesMax ? [] : (await attemptsOf(rpc, job)).attempts.slice(job.part === undefined ? -1 : -RESENDS_FOLLOWED_MAX);
     return Promise.all(attempts.map(async (one) => sentAfter(one.shard, (await minedTransaction(rpc, one.shard, one.hash))?.receipt)));
   }))).flat(2);
+  const deliveryOf = ({ destination, id }) => minedTransaction(rpc, destination, id).catch((error) => {
+    if (!lacksPeer(error)) throw error;
+    outcome.lacksShard = true;
+    return null;
+  });
   const follow = async (message) => {
     const [progress] = await messageStatuses(rpc, [message]), isDelivered = progress?.state === "delivered";
     const isOnShard = isDelivered && message.destination < network.shardCount;
-    const mined = isOnShard ? await minedTransaction(rpc, message.destination, message.id) : null;
+    const mined = isOnShard ? await deliveryOf(message) : null;
     if (!progress || (isOnShard && !(mined && progress.delivery))) outcome.isPartial = true;
     else if (!isDelivered) outcome.isPending = true;
     const lost = (progress?.jobs ?? []).filter((job) => job.part !== undefined);

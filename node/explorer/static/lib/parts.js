@@ -3,7 +3,7 @@
 import { systemAddresses, systemName } from "./abis.js";
 import { withChecksum } from "./checksum.js";
 import { OUTBOX } from "./decode.js";
-import { h, link, s } from "./dom.js";
+import { h, link, s, slot } from "./dom.js";
 import { ago, clock, coins, count, gwei, int, short, visible } from "./format.js";
 import { records } from "./records.js";
 
@@ -112,6 +112,13 @@ export function failure(error, title = "This could not be read.") {
 }
 
 export const notFound = (title, sentence) => h("div", { class: "nothing" }, h("h1", null, title), h("p", null, sentence), h("p", null, link("/", null, "Back to the overview")));
+
+/** Return the view of a block that `read` does not find. It gives way to the block when that appears. `describeHead` returns a sentence. */
+export function missingBlockView(title, read, describeHead) {
+  const head = slot(h("span"));
+  const update = () => head.set(describeHead(), describeHead);
+  return { title: "Block not found", element: notFound(title, head.element), update, isOutdated: async () => Boolean(await read()) };
+}
 
 /** Render hexadecimal data in a scrollable box. */
 export const bytes = (hex) => (hex === "0x" ? h("span", { class: "quiet" }, "none") : h("div", { class: "bytes mono", tabindex: "0" }, hex));

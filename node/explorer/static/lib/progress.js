@@ -7,7 +7,8 @@ import { jobLabel, worstJob } from "./job_parts.js";
 import { withJobs } from "./jobs.js";
 import { blockLink, chainName, pill, transactionLink } from "./parts.js";
 import { failureNotice } from "./reason.js";
-import { orNull, Unreachable } from "./rpc.js";
+import { untilKnown } from "./retries.js";
+import { isTransient, isUnanswered, orNull } from "./rpc.js";
 import { reclaimRemedy, settleRemedy } from "./token_remedies.js";
 
 const CACHED_MAX = 200;
@@ -71,18 +72,27 @@ export const hasProblem = (progress) => Boolean(progress) && !progress.carrier &
 export const noCodeNotice = (shard) =>
   h("div", { class: "notice" }, `The called address has no code on shard ${shard}, so nothing ran. Check the address, or deploy the contract there.`);
 
-/** Return `notice`, and append a remedy once it is known. The notice stays as it is if the node does not respond. */
-function appending(notice, remedy) {
-  remedy.then((parts) => parts && notice.append(h("p", { class: "remedy" }, parts)), (error) => error instanceof Unreachable || console.error(error));
+/** Return `notice`, and append the result of `readRemedy` once it is known. */
+function appending(notice, readRemedy) {
+  untilKnown(notice, async () => {
+    try {
+      const parts = await readRemedy();
+      if (parts) notice.append(h("p", { class: "remedy" }, parts));
+      return true;
+    } catch (error) {
+      if (!isUnanswered(error)) console.error(error);
+      return !isTransient(error);
+    }
+  });
   return notice;
 }
 
 /** Return the `notice` that a message's own delivery failed or ran no code, with the remedy if tokens depend on it. */
 export function withRemedy(rpc, progress, notice) {
   if (!progress) return notice;
-  if (int(progress.kind) !== 4) return appending(notice, reclaimRemedy(rpc, progress));
+  if (int(progress.kind) !== 4) return appending(notice, () => reclaimRemedy(rpc, progress));
   // The data of a result starts with the id of its call.
-  return appending(notice, statusOf(rpc, progress.data.slice(0, 66)).then((call) => call && settleRemedy(rpc, call)));
+  return appending(notice, () => statusOf(rpc, progress.data.slice(0, 66)).then((call) => call && settleRemedy(rpc, call)));
 }
 
 /** Return notices that say why the callback failed, why the call did, or that it ran no code. */
@@ -95,7 +105,7 @@ export function failuresOf(rpc, progress) {
   const ofCallback = hasFailedCallback(progress)
     && failureNotice(rpc, callbackShard(progress), callback.transactionHash, callback, "The callback failed", place(callbackShard(progress), callback.block, callback.transactionHash));
   return [
-    ofCallback && (int(progress.kind) === 4 ? withRemedy(rpc, progress, ofCallback) : appending(ofCallback, settleRemedy(rpc, progress))),
+    ofCallback && (int(progress.kind) === 4 ? withRemedy(rpc, progress, ofCallback) : appending(ofCallback, () => settleRemedy(rpc, progress))),
     hasFailedCall(progress) && withRemedy(rpc, progress, failureNotice(rpc, destinationShard, id, delivery, "The call failed", place(destinationShard, delivery.block, id))),
     lacksCode(progress) && withRemedy(rpc, progress, noCodeNotice(destinationShard)), holdNotice(progress)];
 }

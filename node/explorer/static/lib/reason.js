@@ -4,6 +4,8 @@ import { decodeError } from "./abis.js";
 import { accountAt } from "./contracts.js";
 import { h } from "./dom.js";
 import { short, sizeOf, visible } from "./format.js";
+import { untilKnown } from "./retries.js";
+import { isTransient } from "./rpc.js";
 import { signature } from "./signatures.js";
 
 const TRACE = { tracer: "callTracer", tracerConfig: { onlyTopCall: true } }, FULL_TRACE = { tracer: "callTracer" };
@@ -53,11 +55,15 @@ const isCustomError = (output) => output?.length >= ERROR.length && !output.star
 /** Trace a failed transaction, and render its error with the ABI of the contract that raised it. */
 async function tracedReason(rpc, shard, hash) {
   const trace = (options) => rpc.shard(shard, "debug_traceTransaction", hash, options);
+  const otherwise = (fallback) => (error) => {
+    if (isTransient(error)) throw error;
+    return fallback;
+  };
   const top = await trace(TRACE);
-  const frame = isBareRevert(top.error, top.output) || isCustomError(top.output) ? await trace(FULL_TRACE).catch(() => top) : top;
+  const frame = isBareRevert(top.error, top.output) || isCustomError(top.output) ? await trace(FULL_TRACE).catch(otherwise(top)) : top;
   if (!isCustomError(frame.output)) return reasonOf(frame);
   const accounts = await rpc.shard(shard, "eth_getTransactionReceipt", hash)
-    .then(({ blockNumber }) => Promise.all(raisersOf(frame).map((address) => accountAt(rpc, shard, address, blockNumber)))).catch(() => []);
+    .then(({ blockNumber }) => Promise.all(raisersOf(frame).map((address) => accountAt(rpc, shard, address, blockNumber)))).catch(otherwise([]));
   return reasonOf(frame, accounts.flatMap(({ owners = [] }) => owners));
 }
 
@@ -66,8 +72,15 @@ export function failureNotice(rpc, shard, hash, status, title, ...more) {
   const reason = status?.error ? reasonOf({ ...status, output: status.revertData }) : h("span", { class: "revert" }, "loading the trace…");
   // The status holds only the start of long revert data.
   if (!status?.error || isBareRevert(status.error, status.revertData) || isCustomError(status.revertData) || sizeOf(status.revertData) >= STATUS_REVERT_BYTES_MAX) {
-    tracedReason(rpc, shard, hash).then((traced) => reason.replaceWith(traced)).catch((error) => {
-      if (!status?.error) reason.textContent = visible(`this node cannot trace it (${error.message})`);
+    untilKnown(reason, async () => {
+      try {
+        reason.replaceWith(await tracedReason(rpc, shard, hash));
+        return true;
+      } catch (error) {
+        const cause = isTransient(error) ? "the reason could not be read" : "this node cannot trace it";
+        if (!status?.error) reason.textContent = visible(`${cause} (${error.message})`);
+        return !isTransient(error);
+      }
     });
   }
   return h("div", { class: "notice bad", role: "note" }, h("strong", null, `${title}: `), reason, more.length > 0 && h("p", { class: "quiet" }, more));

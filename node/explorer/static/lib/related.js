@@ -7,14 +7,13 @@ import { int } from "./format.js";
 import { withDetails } from "./job_parts.js";
 import { jobsIn, originOf } from "./jobs.js";
 import { messageStatuses } from "./progress.js";
-import { CallRefused, orNull } from "./rpc.js";
+import { CallRefused, isTransient, orNull, unlessUnhosted } from "./rpc.js";
 
 export const LEGS_MAX = 30;
 const OUTCOMES_CACHED_MAX = 2 * LEGS_MAX, ATTEMPTS_MAX = 8, TRACES_CACHED_MAX = 2 * LEGS_MAX, TRANSACTIONS_CACHED_MAX = 500;
 const TRACE = { tracer: "callTracer", tracerConfig: { withLog: true } };
-const BUSY = -32005;
 const NOT_RUN = /^(call|callback) not run:/;
-const traces = cached(TRACES_CACHED_MAX), transactions = cached(TRANSACTIONS_CACHED_MAX);
+const traces = cached(TRACES_CACHED_MAX, (trace) => !trace.isTransient), transactions = cached(TRANSACTIONS_CACHED_MAX);
 const outcomes = cached(OUTCOMES_CACHED_MAX, (outcome) => outcome.finalized);
 
 /** Return a mined transaction as `{ transaction, receipt }`, or null if the node does not have it. */
@@ -23,10 +22,10 @@ export const minedTransaction = (rpc, shard, hash) => transactions(`${shard} ${h
   return transaction?.blockNumber && receipt ? { transaction, receipt } : null;
 });
 
-/** Return a transaction's top frame, or `{ refusal }` if the node cannot trace it. A busy node is asked again at the next update. */
+/** Return a transaction's top frame, or `{ refusal }` if the node cannot trace it. A refusal that `isTransient` is not cached. */
 const traceOf = (rpc, shard, hash) => traces(`${shard} ${hash}`, () => rpc.shard(shard, "debug_traceTransaction", hash, TRACE).catch((error) => {
   if (!(error instanceof CallRefused)) throw error;
-  return error.code === BUSY && error.message.startsWith("busy") ? null : { refusal: error.message };
+  return { refusal: error.message, isTransient: isTransient(error) };
 }));
 
 /** Return the result of shard_getOutcome, or null if the node does not know the hash. Finalized outcomes are cached. */
@@ -87,7 +86,7 @@ export async function relatedTransactions(app, shard, hash, isFull) {
     legs.push(leg);
     if (leg.isTransport && !isFull && leg.hash !== hash) continue;
     left -= 1;
-    const mined = leg.shard < network.shardCount ? await minedTransaction(rpc, leg.shard, leg.hash) : null;
+    const mined = leg.shard < network.shardCount ? await unlessUnhosted(minedTransaction(rpc, leg.shard, leg.hash)) : null;
     if (!mined) continue;
     // The outcome lacks what a later attempt has caused, and whatever is beyond the node's limits or newer than the response.
     if (leg.hash === outcome?.origin?.hash ? !outcome.origin.block : !messages.get(leg.hash)?.delivery) note(await fetchOutcome(rpc, leg.hash, false));

@@ -22,42 +22,48 @@ export class CallRefused extends Error {
 /** The node did not respond. */
 export class Unreachable extends Error {}
 
-/** Await a call. Return null if the node rejects it. */
-export const orNull = (call) => call.catch((error) => {
-  if (error instanceof CallRefused) return null;
-  throw error;
-});
-
-const PRUNED = 4444, BUSY = -32005, TIMEOUT = -32002;
+const PRUNED = 4444, BUSY = -32005, TIMEOUT = -32002, INTERNAL = -32603;
 /** This refusal has the same code as a call that runs out of gas. */
 const NO_PEER = /^shard \d+ is not hosted by this node/;
 export const isPruned = (error) => error instanceof CallRefused && error.code === PRUNED;
 
-/** Whether the same call may succeed later. */
-export const isTransient = (error) => error instanceof Unreachable || (error instanceof CallRefused && error.code === BUSY);
-
 /** Whether a call failed because the node does not run the shard, and has no peer that does. */
 export const lacksPeer = (error) => error instanceof CallRefused && NO_PEER.test(error.message);
 
-/** Whether an error says nothing about the data, because the node or the peer that it asked gave no result in time. */
-export const isUnanswered = (error) => isTransient(error) || lacksPeer(error) || (error instanceof CallRefused && error.code === TIMEOUT);
+/** Whether an error says nothing about the data, because the node or the peer that it asked gave no result. */
+export const isUnanswered = (error) =>
+  error instanceof Unreachable || lacksPeer(error) || (error instanceof CallRefused && [BUSY, TIMEOUT, INTERNAL].includes(error.code));
+
+/** Whether the same call may succeed later. A call that used up its own time limit would only do so again. */
+export const isTransient = (error) => isUnanswered(error) && (error.code !== TIMEOUT || error.message.startsWith("batch too slow"));
+
+/** Return a function that awaits a call, and returns null if it fails with an error that passes `isExpected`. */
+const nullIf = (isExpected) => (call) => call.catch((error) => {
+  if (isExpected(error)) return null;
+  throw error;
+});
+
+/** Await a call. Return null if the node rejects it for good, as for a revert or a pruned state. Throw if the result is unknown. */
+export const orNull = nullIf((error) => error instanceof CallRefused && !isUnanswered(error));
+
+/** Await a call. Return null if its shard cannot be reached. The caller must show the result as unknown, and read it again. */
+export const unlessUnhosted = nullIf(lacksPeer);
 
 /** Return the node's oldest block if an error says that it lacks older ones, and otherwise 0. */
 export const historyStart = (error) => (isPruned(error) ? Number(/begins at block (\d+)/.exec(error.message)?.[1] ?? 0) : 0);
 
 /** Await a call. Return null if the data is older than the node's history. */
-export const unlessPruned = (call) => call.catch((error) => {
-  if (isPruned(error)) return null;
-  throw error;
-});
+export const unlessPruned = nullIf(isPruned);
 
 /** Return the URL below which the browser reaches the endpoints. A page from the metrics port must assume an unchanged port number. */
 export const rpcBase = ({ rpcPath, rpcPort }) =>
   (rpcPath ? new URL(rpcPath, location.origin + location.pathname).href.slice(0, -1) : `http://${location.hostname}:${rpcPort}`);
 
 export class Rpc {
-  constructor(base) {
+  /** `onError` gets the error of each call that fails. */
+  constructor(base, onError = () => {}) {
     this.base = base;
+    this.onError = onError;
     this.queues = new Map();
   }
 
@@ -78,6 +84,9 @@ export class Rpc {
       if (queue) return queue.push(entry);
       this.queues.set(key, [entry]);
       queueMicrotask(() => this.flush(path, key));
+    }).catch((error) => {
+      this.onError(error);
+      throw error;
     });
   }
 

@@ -6,6 +6,7 @@ import { contractsNamed } from "./deployments.js";
 import { int, visible } from "./format.js";
 import { searchedText } from "./panels.js";
 import { records } from "./records.js";
+import { isTransient, Rpc } from "./rpc.js";
 import { verifiedNamed } from "./verified_search.js";
 
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
@@ -15,6 +16,7 @@ const NOTHING = "Nothing was found. A new transaction can take a moment to appea
 const NAMED_BY_USERS = "Anybody can verify a contract under any name, so compare the address.";
 const MORE_VERIFIED = "Not every verified contract could be checked, so enter more of the name, or search again.";
 const UNPLACED = "A contract with this name was verified before the node recorded addresses. Verify the contract again, to make it searchable.";
+const NO_SYMBOLS = "The search does not cover the names and symbols that tokens report. Enter the token's address, or open a holder's address to see its tokens.";
 const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message ID, or an address.";
 
 /** Make the search form navigate to its results. */
@@ -34,29 +36,38 @@ export function watchSearch() {
   });
 }
 
-/** Return the `matches` of a text, each with a route, a name and perhaps a detail. A `note` explains an empty or incomplete result. */
+/**
+ * Return the `matches` of a text, each with a route, a name and perhaps a detail. A `note` explains an empty or incomplete result.
+ * If the result `mayChange`, the search should be repeated.
+ */
 export async function find(app, query) {
   const text = withPrefix(query);
-  const listed = (matches) => ({ matches, note: !matches.length && NOTHING });
+  const listed = (matches) => ({ matches, note: !matches.length && NOTHING, mayChange: !matches.length });
   if (/^0x[0-9a-f]{40}$/i.test(text)) return { matches: addressError(text) ? [] : [{ route: `/address/${text.toLowerCase()}`, name: "Address" }], note: addressError(text) };
   if (NUMBER.test(text)) return listed(byNumber(app, Number(text.replace(/^#\s*/, ""))));
   if (/^0x[0-9a-f]{64}$/i.test(text)) {
     const { matches, error } = await byHash(app, text.toLowerCase());
-    return error && !matches.length ? { matches, note: `Nothing was found, but not every chain could be searched: ${visible(error.message)}` } : listed(matches);
+    return error && !matches.length ? { matches, note: failureNote(error), mayChange: true } : listed(matches);
   }
-  return byName(app, text);
+  // The search goes on after a call has failed, so it gets a client of its own that reports such calls.
+  const errors = [];
+  const found = await byName({ ...app, rpc: new Rpc(app.rpc.base, (error) => errors.push(error)) }, text);
+  const error = errors.find(isTransient);
+  return error ? { matches: found.matches, note: [found.matches.length > 0 && found.note, failureNote(error)].filter(Boolean).join(" "), mayChange: true } : found;
 }
+
+const failureNote = (error) => `Not every chain could be searched, so the page will try again: ${visible(error.message)}`;
 
 /** List verified contracts after the known ones. They always come with a note, so that a stranger's contract never opens by itself. */
 async function byName(app, text) {
   const known = await contractsNamed(app, text), listed = listKnown(known, text);
   // A system contract's name is reserved.
   if (known.contracts.some(({ name, shards }) => !shards.length && name.toLowerCase() === text.toLowerCase())) return listed;
-  const { contracts, isComplete, hasUnplaced } = await verifiedNamed(app, text);
+  const { contracts, isComplete, hasFailed, hasUnplaced } = await verifiedNamed(app, text);
   const more = contracts.filter((one) => !known.contracts.some(({ address, shards }) => address === one.address && shards.includes(one.shard)))
     .map(({ address, name, shard }) => ({ route: `/contract/${address}/${shard}`, name: visible(name), detail: `${withChecksum(address)} on shard ${shard}` }));
   const notes = [more.length > 0 && NAMED_BY_USERS, !isComplete && MORE_VERIFIED, hasUnplaced && UNPLACED].filter(Boolean);
-  return notes.length ? { matches: [...listed.matches, ...more], note: [...notes, !known.isComplete && listed.note].filter(Boolean).join(" ") } : listed;
+  return notes.length ? { matches: [...listed.matches, ...more], note: [...notes, !known.isComplete && listed.note].filter(Boolean).join(" "), mayChange: hasFailed } : listed;
 }
 
 function listKnown({ names, contracts, isComplete, ranges }, text) {
@@ -65,11 +76,15 @@ function listKnown({ names, contracts, isComplete, ranges }, text) {
     detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
   if (!isComplete) return { matches, note: `Not every contract could be checked, and anyone can deploy the same code. Check the address, or search by address instead. ${searchedText(ranges)}`.trim() };
   if (matches.length) return { matches };
-  if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
-  return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? `No known contract has this name: ${records.compilers.length ? "verify it, " : ""}build the project, or pass its artifact with --abi PATH.` : INVALID };
+  if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first. ${NO_SYMBOLS}` };
+  if (!/^[a-z_$][\w$]*$/i.test(text)) return { matches, note: `${INVALID} ${NO_SYMBOLS}` };
+  const remedy = `${records.compilers.length ? "verify it, " : ""}build the project, or pass its artifact with --abi PATH`;
+  return { matches, note: `No known contract has this name. ${NO_SYMBOLS} To find a contract by its name in the source code, ${remedy}.` };
 }
 
 function byNumber({ network }, number) {
+  // The heads are those of the last successful poll.
+  if (network.error) throw network.error;
   const { status } = network;
   const found = status.shards.filter((entry) => number <= network.head(int(entry.shard))).map((entry) => ({
     route: `/shard/${int(entry.shard)}/block/${number}`, name: `Block ${number} of shard ${int(entry.shard)}` }));

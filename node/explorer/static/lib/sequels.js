@@ -21,7 +21,7 @@ function marksOf({ problems, jobs, isPending, isPartial }) {
 }
 
 /**
- * Return the `marks` of `rows` by their hash, the `refunds` that their messages paid to `address`, and whether a message `isPending`.
+ * Return the `marks` of `rows` by their hash, the `refunds` that their messages paid to `address`, and whether these `mayChange`.
  * The rows are those of `addressSource`.
  */
 export async function sequelsOf(app, address, rows) {
@@ -33,6 +33,6 @@ export async function sequelsOf(app, address, rows) {
   return {
     marks: new Map(sends.map(({ hash }, i) => [hash, marksOf(outcomes[i])])),
     refunds: (await Promise.all(distinct.map((progress) => refundsOf(app, progress)))).flat(),
-    isPending: outcomes.some(({ isPending }) => isPending),
+    mayChange: outcomes.some(({ isPending, lacksShard }) => isPending || lacksShard),
   };
 }

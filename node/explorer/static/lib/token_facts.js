@@ -7,7 +7,7 @@ import { withChecksum } from "./checksum.js";
 import { stringIn } from "./decode.js";
 import { h, link } from "./dom.js";
 import { count, short, tokenAmount } from "./format.js";
-import { CallRefused, isUnanswered } from "./rpc.js";
+import { orNull } from "./rpc.js";
 
 /** This is enough for a getter behind proxies. It also bounds the size of a result. */
 const GETTER_GAS = `0x${(150_000).toString(16)}`;
@@ -25,11 +25,8 @@ export const callData = (signature, ...values) =>
   selectorOf(signature) + values.map((one) => BigInt(one).toString(16).padStart(64, "0")).join("");
 
 /** Return the output of a getter, or "0x" if it fails. Throw if a later call may succeed. */
-function outputOf(rpc, shard, to, input, block) {
-  return rpc.shard(shard, "eth_call", { to, input, gas: GETTER_GAS }, block).catch((error) => {
-    if (error instanceof CallRefused && !isUnanswered(error)) return "0x";
-    throw error;
-  });
+async function outputOf(rpc, shard, to, input, block) {
+  return (await orNull(rpc.shard(shard, "eth_call", { to, input, gas: GETTER_GAS }, block))) ?? "0x";
 }
 
 const callGetter = (rpc, shard, to, signature) => outputOf(rpc, shard, to, callData(signature), "latest");

@@ -25,11 +25,11 @@ export function callTree(app) {
     isUpdating = true;
     try {
       const { legs, isCut } = await relatedTransactions(app, shard, hash, isFull), items = await legItems(app, legs, hash, isFull);
-      body.set(isFull + legs.map((leg) => `${leg.hash} ${Boolean(leg.receipt)} ${Boolean(leg.trace)} ${jobsKey(leg.jobs)}`).join(), () =>
+      body.set(isFull + legs.map((leg) => `${leg.hash} ${Boolean(leg.receipt)} ${leg.trace?.refusal} ${jobsKey(leg.jobs)}`).join(), () =>
         [h("ol", { class: "tree" }, items),
           items.some((item) => item.querySelector(".undecoded")) && empty(["To decode the calls of a contract, ", abiAdvice()]),
           isCut && empty(`The first ${LEGS_MAX} transactions are shown. Open a message to follow it further.`)]);
-      const isFinal = (leg) => (leg.trace && leg.jobs.every(isSettled)) || leg.shard >= app.network.shardCount || (leg.isTransport && !isFull && leg.hash !== hash);
+      const isFinal = (leg) => (leg.trace && !leg.trace.isTransient && leg.jobs.every(isSettled)) || leg.shard >= app.network.shardCount || (leg.isTransport && !isFull && leg.hash !== hash);
       completeAs = legs.every(isFinal) ? isFull : null;
     } catch (error) {
       completeAs = null;
@@ -62,12 +62,14 @@ function roleOf({ message, transaction, isLater }) {
   return message.kind === 0 && message.sender === OUTBOX ? "Refund" : "Delivery";
 }
 
+const untracedText = ({ refusal, isTransient }) => `${isTransient ? "The trace could not be read" : "This node cannot trace it"}: ${visible(refusal)}`;
+
 async function legItem({ rpc, network }, leg, isCurrent, hidden, isFull) {
   const { shard, hash, receipt, trace, transaction } = leg, isBeacon = shard >= network.shardCount;
   const state = receipt ? (receipt.status === "0x1" ? null : pill("bad", "Failed")) : !isBeacon && pill("wait", ["pending", "held"].includes(leg.message?.status) ? "In flight" : "Not available");
   const head = h("p", { class: "leg-head" }, h("strong", null, roleOf(leg)), chainName(isBeacon ? "beacon" : shard),
     receipt && h("span", null, "block ", blockLink(shard, int(receipt.blockNumber))), receipt || !leg.message ? transactionLink(shard, hash) : messageLink(hash), state);
-  const rows = trace && !trace.refusal ? await frameRows(rpc, leg, hidden) : trace && empty(`This node cannot trace it: ${visible(trace.refusal)}`);
+  const rows = trace && !trace.refusal ? await frameRows(rpc, leg, hidden) : trace && empty(untracedText(trace));
   const refund = transaction?.refundTo && (isFull || !leg.carrier) && BigInt(transaction.refund) > 0n && h("p", { class: "frame" }, h("span", { class: "quiet" }, "refund "),
     `${inCoins(transaction.refund, 6)} to `, addressLink(transaction.refundTo));
   const jobs = (leg.jobs ?? []).filter((job) => isFull || isNotable(job)).map(jobRows);

@@ -23,24 +23,26 @@ async function confirmed({ rpc, network }, { address, shard: first, codeHash, na
 /**
  * Return the verified `contracts` whose names contain `text`, each with its `address`, `shard` and prefixed `name`, and whether the search
  * `isComplete`. `hasUnplaced` says that a record names no address, as those of 0.7.0, and that no contract with its code was found.
+ * `hasFailed` says that a request failed.
  */
 export async function verifiedNamed(app, text) {
   if (!records.isEnabled || !NAME_PART.test(text)) return { contracts: [], isComplete: true };
-  const response = await records.search(text).catch(() => ({ result: [], complete: false }));
+  const response = await records.search(text).catch(() => ({ result: [], hasFailed: true }));
   const unplaced = new Map(response.result.filter(({ address }) => !address).map((record) => [record.codeHash, record]));
   const scanned = unplaced.size ? await contractsWithCode(app, new Set(unplaced.keys())) : [];
   const placed = [...new Map(scanned.map((one) => [one.address, { ...unplaced.get(one.codeHash), ...one }])).values()];
   const candidates = [...response.result.filter(({ address }) => address), ...placed.slice(0, SCANNED_MAX)];
   const contracts = new Map();
-  let isComplete = response.complete && placed.length <= SCANNED_MAX;
+  let hasFailed = Boolean(response.hasFailed);
   for (const candidate of candidates) {
     try {
       const one = await confirmed(app, candidate);
       if (one && !contracts.has(one.address + one.name)) contracts.set(one.address + one.name, one);
     } catch {
-      isComplete = false;
+      hasFailed = true;
     }
   }
   const hasUnplaced = [...unplaced.keys()].some((codeHash) => !placed.some((one) => one.codeHash === codeHash));
-  return { contracts: [...contracts.values()], isComplete, hasUnplaced };
+  const isComplete = !hasFailed && response.complete && placed.length <= SCANNED_MAX;
+  return { contracts: [...contracts.values()], isComplete, hasFailed, hasUnplaced };
 }

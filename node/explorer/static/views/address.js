@@ -47,22 +47,42 @@ export async function addressView(app, address, cursor) {
     if (progress) alias.set("known", () => h("p", null, aliasOf(progress), ". That account's cross-shard calls arrive with this address as msg.sender. Nobody has a private key for it."));
   }, { isQuiet: true });
   const balances = guarded(async () => {
-    const [held, ...pending] = await Promise.all([rpc.beacon("shard_getBalances", address, "latest"),
-      ...shards.map((shard) => rpc.shard(shard, "eth_getTransactionCount", address, "pending").catch(() => null))]);
-    const gaps = await Promise.all(shards.map((shard) => gapOf(app, shard, address)));
+    const [held, ...pools] = await Promise.all([rpc.beacon("shard_getBalances", address, "latest"), ...shards.map((shard) => poolOf(app, shard, address))]);
+    const gaps = pools.map((pool) => pool?.gap);
     notices.set(JSON.stringify(gaps), () => gaps.filter(Boolean).map(gapNotice));
-    total.set(held.total, () => h("p", { class: "total" }, h("span", { class: "quiet" }, "Total balance "), amount(held.total)));
-    rows.set(JSON.stringify([held, pending, gaps]), () => table(COLUMNS, held.shards.map((entry, i) => {
-      if (entry.balance === null) return [chainName(i), h("span", { class: "quiet" }, "unavailable"), "–", "–", "–"];
-      const waiting = (pending[i] === null ? 0 : int(pending[i]) - int(entry.nonce)) + (gaps[i]?.queued ?? 0);
-      return [chainName(i), amount(entry.balance), h("span", { class: "num" }, count(int(entry.nonce))),
-        waiting > 0 ? pill("wait", `${count(waiting)} pending`) : h("span", { class: "quiet" }, "none"), code(details[i])];
+    const isComplete = held.shards.every(({ balance }) => balance !== null);
+    total.set(`${held.total} ${isComplete}`, () =>
+      h("p", { class: "total" }, h("span", { class: "quiet" }, isComplete ? "Total balance " : "Balance on available shards "), amount(held.total)));
+    rows.set(JSON.stringify([held, pools]), () => table(COLUMNS, held.shards.map((entry, i) => {
+      if (entry.balance === null) return [chainName(i), unavailable(), "–", "–", "–"];
+      return [chainName(i), amount(entry.balance), h("span", { class: "num" }, count(int(entry.nonce))), pendingCell(pools[i], entry), code(details[i])];
     }), "There are no shards."));
   });
   const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), token.title, total.element, source, functions),
     h("p", { class: "whole mono" }, written, copyButton(written, "the address")), creator.elements, origin.element, alias.element, proxy.elements, notices.element, token.elements,
     panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
-  return { title: "Address", element, update: () => updateAll(token, balances, origin, creator, proxy, tokens, ...events) };
+  // The panels depend on the code. Build them again when a shard could not be read before, or when a contract has been deployed.
+  let isOutdated = false;
+  const codes = guarded(async () => {
+    const lacking = details.filter(({ shard }) => !holders.includes(shard));
+    const found = await Promise.all(lacking.map(({ shard }) => describe(rpc, shard, address)));
+    isOutdated ||= found.some(({ code }, i) => code !== null && code !== lacking[i].code);
+  });
+  return { title: "Address", element, isOutdated: () => isOutdated, update: () => updateAll(token, balances, origin, creator, proxy, tokens, codes, ...events) };
+}
+
+const unavailable = () => h("span", { class: "quiet" }, "unavailable");
+
+/** Return an address's `nextNonce` in a shard's mempool, and its nonce `gap`. Return null if the mempool could not be read. */
+async function poolOf(app, shard, address) {
+  const reads = [app.rpc.shard(shard, "eth_getTransactionCount", address, "pending"), gapOf(app, shard, address)];
+  return Promise.all(reads).then(([nonce, gap]) => ({ nextNonce: int(nonce), gap }), () => null);
+}
+
+function pendingCell(pool, { nonce }) {
+  if (!pool) return unavailable();
+  const waiting = pool.nextNonce - int(nonce) + (pool.gap?.queued ?? 0);
+  return waiting > 0 ? pill("wait", `${count(waiting)} pending`) : h("span", { class: "quiet" }, "none");
 }
 
 /** Return the panel with a contract's newest events on a shard, and a function that updates it. */
@@ -82,15 +102,18 @@ function eventsOf({ rpc, network }, shard, address) {
   return { element: panel(["Events on ", chainName(shard, false)], [status.element, list.element, notes.element]), update: status.update };
 }
 
+/** Return the `code` at an address and the names of its contract. `code` is null if any of these could not be read. */
 async function describe(rpc, shard, address) {
   const code = await rpc.shard(shard, "eth_getCode", address, "latest").catch(() => null);
   if (code === "0x" || code === null) return { shard, code };
-  const [name, symbol] = await Promise.all([readName, readSymbol].map((read) => read(rpc, shard, address).catch(() => null)));
+  const stated = await Promise.all([readName, readSymbol].map((read) => read(rpc, shard, address))).catch(() => null);
+  if (!stated) return { shard, code: null };
+  const [name, symbol] = stated;
   return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol };
 }
 
 function code(one) {
-  if (one.code === null) return h("span", { class: "quiet" }, "unavailable");
+  if (one.code === null) return unavailable();
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
   return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " reported name “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
 }

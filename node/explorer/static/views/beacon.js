@@ -4,7 +4,7 @@ import { blockPages } from "../lib/block_pages.js";
 import { h, link, slot } from "../lib/dom.js";
 import { clock, count, int, short } from "../lib/format.js";
 import { updateAll } from "../lib/panels.js";
-import { blockLink, chainMark, chainName, chainTabs, facts, heading, notFound, panel, pill, tight, timeAgo } from "../lib/parts.js";
+import { blockLink, chainMark, chainName, chainTabs, facts, heading, missingBlockView, panel, pill, tight, timeAgo } from "../lib/parts.js";
 
 export async function beaconView(app, fromText) {
   const { network, rpc } = app;
@@ -16,7 +16,7 @@ export async function beaconView(app, fromText) {
   return { title: "Beacon chain", element, update: () => updateAll(list) };
 }
 
-const proposer = (block) => (int(block.number) === 0 ? h("span", { class: "quiet" }, "genesis") : link(`/validators/${int(block.epoch)}`, { class: "num" }, `Validator ${int(block.proposer)}`));
+const proposer = (block) => (int(block.number) === 0 ? h("span", { class: "quiet" }, "genesis") : link("/validators", { class: "num" }, `Validator ${int(block.proposer)}`));
 
 const crosslinks = (block) => (block.crosslinks.length
   ? h("span", { class: "crosslinks" }, block.crosslinks.map((one) => h("span", { class: "hop" }, chainMark(int(one.shard)), blockLink(int(one.shard), int(one.number)))))
@@ -24,16 +24,17 @@ const crosslinks = (block) => (block.crosslinks.length
 
 export async function beaconBlockView(app, id) {
   const { network, rpc } = app;
-  const block = await rpc.beacon("beacon_getBlock", id.startsWith("0x") ? id : `0x${Number(id).toString(16)}`);
+  const read = () => rpc.beacon("beacon_getBlock", id.startsWith("0x") ? id : `0x${Number(id).toString(16)}`);
   const head = () => int(network.status.beacon.head.number);
-  if (!block) return { title: "Block not found", element: notFound("Beacon block not found", `The latest beacon block is ${count(head())}.`) };
+  const block = await read();
+  if (!block) return missingBlockView("Beacon block not found", read, () => `The latest beacon block is ${count(head())}.`);
   const number = int(block.number);
   const steps = slot(h("span", { class: "steps" }));
   const mono = (text) => h("span", { class: "mono" }, text);
   const element = h("div", { class: "view" }, heading(chainName("beacon"), `Block ${count(number)}`, steps.element),
     panel(null, facts([
       ["Status", pill("good", "Finalized")], ["Timestamp", [timeAgo(int(block.timestamp)), ` · ${clock(int(block.timestamp))}`]],
-      ["Epoch", link(`/validators/${int(block.epoch)}`, null, count(int(block.epoch)))], ["View", count(int(block.view))], ["Proposer", proposer(block)],
+      ["Epoch", count(int(block.epoch))], ["View", count(int(block.view))], ["Proposer", proposer(block)],
       ["Block root", mono(block.hash)], ["Parent root", number > 0 ? link(`/beacon/block/${number - 1}`, { class: "mono" }, block.parentRoot) : mono(block.parentRoot)],
       ["State root", mono(block.stateRoot)]])),
     panel("Crosslinks", tight(["Shard", "Block", "*Hash"], block.crosslinks.map((one) => [chainName(int(one.shard)), blockLink(int(one.shard), int(one.number)),

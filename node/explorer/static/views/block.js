@@ -4,7 +4,7 @@ import { h, link, slot } from "../lib/dom.js";
 import { clock, count, int } from "../lib/format.js";
 import { transactionCells } from "../lib/listing.js";
 import { guarded, updateAll } from "../lib/panels.js";
-import { addressLink, chainName, facts, finalityPill, gasPrice, heading, meter, notFound, panel, table, timeAgo } from "../lib/parts.js";
+import { addressLink, chainName, facts, finalityPill, gasPrice, heading, meter, missingBlockView, notFound, panel, table, timeAgo } from "../lib/parts.js";
 
 const ROWS_MAX = 500;
 
@@ -13,8 +13,9 @@ export async function blockView(app, shardText, id) {
   const shard = Number(shardText);
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const isHash = id.startsWith("0x");
-  const block = await rpc.shard(shard, isHash ? "eth_getBlockByHash" : "eth_getBlockByNumber", isHash ? id : `0x${Number(id).toString(16)}`, true);
-  if (!block) return { title: "Block not found", element: notFound("Block not found", `The latest block on shard ${shard} is ${count(network.head(shard))}.`) };
+  const read = () => rpc.shard(shard, isHash ? "eth_getBlockByHash" : "eth_getBlockByNumber", isHash ? id : `0x${Number(id).toString(16)}`, true);
+  const block = await read();
+  if (!block) return missingBlockView("Block not found", read, () => `The latest block on shard ${shard} is ${count(network.head(shard))}.`);
   const number = int(block.number);
   const state = slot(h("span")), steps = slot(h("span", { class: "steps" }));
   const list = slot(h("div"));

@@ -5,7 +5,7 @@ import { h, link, slot } from "../lib/dom.js";
 import { visible } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { addressLink, chainName, nameOf, transactionLink } from "../lib/parts.js";
-import { CallRefused, isPruned, isTransient, lacksPeer } from "../lib/rpc.js";
+import { CallRefused, isPruned, isTransient } from "../lib/rpc.js";
 
 /** The prefix of an EIP-7702 delegation. An account with such code is an EOA, so nobody created it. */
 const DELEGATION = "0xef0100";
@@ -46,7 +46,7 @@ async function creationOn(rpc, shard, address) {
     const isAlias = Boolean(transaction) && isDeliveredCall(transaction);
     return { hash: found.hash, sender, isAlias, factory: sender === found.creator ? null : found.creator };
   } catch (error) {
-    if (!(error instanceof CallRefused) || isTransient(error) || lacksPeer(error)) throw error;
+    if (!(error instanceof CallRefused) || isTransient(error)) throw error;
     return { unknown: isPruned(error) ? "the contract is older than this node's history" : `the lookup failed: ${visible(error.message)}` };
   }
 }

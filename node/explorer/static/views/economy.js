@@ -100,7 +100,7 @@ function offers(stakes, epochs) {
     h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashed ? pill("bad", "slashed") : one.leaving ? pill("wait", "exiting") : !int(one.trust) && pill("wait", "idle")),
     amount(one.stake, 2), amount(one.delegated, 2),
     h("span", { class: "num" }, `${int(one.commission) / 100} %`, one.nextCommission && h("small", { class: "note" }, ` ${int(one.nextCommission) / 100} % from epoch ${count(int(one.nextCommissionEpoch))}`)),
-    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !epochs ? "unknown" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
+    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !last ? "unknown" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
     voting(votes ? Number((BigInt(one.votes) * 1000n) / votes) / 10 : 0)]), "There are no validators."),
   h("p", { class: "quiet" }, `Yield is a delegator's annual return, extrapolated from the last epoch to a year of ${counted(int(stakes.year), "epochs")}. It assumes that the validator votes as often as the others.`)];
 }
@@ -111,8 +111,15 @@ function voting(percent) {
 
 function positions(delegations, stakes) {
   if (!delegations.length) return h("p", { class: "empty" }, "This account has no stake.");
-  return delegations.map((one) => facts([["Shard", chainName(int(one.shard))], ["Validator", h("span", { class: "num" }, int(one.validator))], ["Value", amount(one.value, 6)],
-    ...one.tickets.map((ticket) => [`Order ${int(ticket.order)}`, state(one, ticket, stakes)])]));
+  return delegations.map((one) => facts([["Shard", chainName(int(one.shard))], ["Validator", h("span", { class: "num" }, int(one.validator))],
+    ["Value", BigInt(one.shares) ? amount(one.value, 6) : null],
+    ...one.tickets.map((ticket) => [`Order ${int(ticket.order)}`, [requestOf(ticket), ": ", state(one, ticket, stakes)]])]));
+}
+
+/** Describe a ticket. The value of undelegated shares is fixed only when the beacon chain runs the order. */
+function requestOf({ delegated, undelegated }) {
+  if (!BigInt(delegated)) return "Undelegation";
+  return ["Delegation of ", amount(delegated, 6), BigInt(undelegated) > 0n && ", and an undelegation"];
 }
 
 function state(one, ticket, stakes) {

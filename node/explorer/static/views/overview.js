@@ -54,8 +54,8 @@ function messageList({ network, rpc }) {
 }
 
 function flightFigure({ errors, supply, pending, closed, uncounted }) {
-  if (errors.has("channels")) return unknownFigure("Messages in flight", errors.get("channels"));
-  if (uncounted) return figure("Messages in flight", count(pending), `${counted(uncounted, "channels")} could not be read`);
+  if (errors.has("channels") || pending === null) return unknownFigure("Messages in flight", errors.get("channels"));
+  if (uncounted) return figure("Messages in flight", pending ? `at least ${count(pending)}` : "–", `${counted(uncounted, "channels")} could not be read`);
   return figure("Messages in flight", count(pending), closed ? `${counted(closed, "channels")} full and temporarily closed` : supply && flightNote(pending, supply));
 }
 
@@ -73,22 +73,24 @@ function update(app, parts) {
   parts.unread.set(unread.map((chain) => `${chain} ${errors.get(chain).message}`).join(), () => unread.map((chain) => chainFailure("blocks", chain, errors.get(chain))));
   const stuck = shardsWithGaps(status);
   parts.gaps.set(stuck.join(), () => poolGapNotice(stuck));
-  const rate = network.rate().toFixed(1);
+  const rate = rateText(network);
   parts.figures.set(JSON.stringify([rate, status.peers, supply?.inFlight, supply?.imbalance, network.pending, network.closed, network.uncounted, errors.get("supply")?.message, errors.get("channels")?.message]), () => [
-    figure("TPS", `${rate}`, "average over the last 30 s"),
+    figure("TPS", rate, "average over the last 30 s"),
     flightFigure(network),
     app.config.minesOnDemand ? figure("Mode", "Development", "one process, no peers")
       : figure("Peers", count(int(status.peers)), status.ready ? "this node is synced" : int(status.peers) ? "syncing" : "disconnected"),
     supplyFigure(network)]);
   parts.picture.set(Math.floor(Date.now() / 500) + app.width(), () => activityChart(network, app.width()));
-  parts.cards.set(JSON.stringify([status.shards, status.beacon, network.blocks.map((blocks, shard) => network.rate(shard))]), () => [
+  parts.cards.set(JSON.stringify([status.shards, status.beacon, [...network.blocks.keys()].map((shard) => network.rate(shard))]), () => [
     beaconCard(app), ...status.shards.map((entry) => shardCard(network, entry))]);
   const newest = network.blocks.flatMap((blocks, shard) => blocks.slice(0, BLOCKS_SHOWN).map((block) => ({ shard, block })))
     .sort((a, b) => int(b.block.timestamp) - int(a.block.timestamp) || int(b.block.number) - int(a.block.number)).slice(0, BLOCKS_SHOWN);
-  parts.blocks.set(newest.map(({ block }) => block.hash).join(), () => tight(["Chain", "Block", "Transactions", "Age"], newest.map(({ shard, block }) =>
-    [chainName(shard), blockLink(shard, int(block.number)), h("span", { class: "num" }, count(block.transactions.length)), timeAgo(int(block.timestamp))]), unread.length ? "The blocks could not be read." : "There are no blocks yet."));
+  parts.blocks.set([unread.length, ...newest.map(({ block }) => block.hash)].join(), () => tight(["Chain", "Block", "Transactions", "Age"], newest.map(({ shard, block }) =>
+    [chainName(shard), blockLink(shard, int(block.number)), h("span", { class: "num" }, count(block.transactions.length)), timeAgo(int(block.timestamp))]), unread.length ? "The blocks could not be read." : "Loading…"));
   return updateAll(parts.messages);
 }
+
+const rateText = (network, shard) => network.rate(shard)?.toFixed(1) ?? "–";
 
 const figure = (name, value, note) => h("div", { class: "figure" }, h("span", { class: "figure-name" }, name), h("strong", null, value), h("span", { class: "figure-note" }, note));
 
@@ -107,7 +109,7 @@ function shardCard(network, entry) {
     h("p", { class: "height num" }, count(network.head(shard)), !entry.latest && h("small", null, entry.joining ? ` joining, ${int(entry.joining)} % of the state downloaded` : " not run by this node")),
     heads([["Safe", known(entry.safe), "Confirmed by the shard's committee"], ["Finalized", known(entry.finalized), "Crosslinked in a finalized beacon block"],
       ["Base fee", gasPrice(entry.baseFeePerGas)],
-      ["TPS", network.rate(shard).toFixed(1)],
+      ["TPS", rateText(network, shard)],
       ["Mempool", pool ? waiting(pool) : "–"],
       ["Committee", count(entry.committee.length)]]));
 }

@@ -29,9 +29,9 @@ export async function placementView(app) {
     // Each advised move assumes the ones before it.
     const done = chosen === null ? [] : advised.moves.slice(0, chosen + 1), move = done.at(-1);
     const moved = new Map(done.flatMap((one) => one.contracts.map((end) => [`${end.shard}/${end.address}`, int(one.target)])));
-    summary.set(JSON.stringify([chosen, move, found.now]), () => (move
+    summary.set(JSON.stringify([chosen, move, found.now, found.isComplete]), () => (move
       ? [`After ${done.length > 1 ? `${done.length} moves` : "the move"}, `, h("strong", null, crossing(move.after)), " of all transactions would be cross-shard, compared with ", h("strong", null, crossing(done[0].before)), " now."]
-      : [h("strong", null, found.now), " of all transactions are cross-shard."]));
+      : shareOf(found)));
     // An element has no width until it is displayed.
     const shown = drawing.element.clientWidth || app.width() * (window.innerWidth > 1040 ? 0.58 : 1);
     const width = Math.round(shown);
@@ -42,7 +42,7 @@ export async function placementView(app) {
     const sum = (name) => shards.reduce((total, { load }) => total + (load ? int(load[name]) : 0), 0);
     // A contract that exists on every shard does not tie others to one shard. The calls through it have pairs of their own.
     const bound = pairs.filter((pair) => !pair.contracts.some((end) => end.everywhere));
-    found = { loads: shards, pairs: bound.slice(0, PAIRS_SHOWN), now: percent(sum("crossing"), sum("transactions")) };
+    found = { loads: shards, pairs: bound.slice(0, PAIRS_SHOWN), now: percent(sum("crossing"), sum("transactions")), isComplete: shards.every(({ load }) => load) };
     draw();
   }));
   const advicePanel = guarded(paced(EVERY_MS, async () => {
@@ -67,9 +67,12 @@ export async function placementView(app) {
   return { title: "Placement", element, update };
 }
 
+const shareOf = ({ now, isComplete }) => (isComplete ? [h("strong", null, now), " of all transactions are cross-shard."]
+  : "The share of cross-shard transactions is unknown, because not every shard could be read.");
+
 function list({ moves, unknown }, chosen, choose) {
   const silent = unknown.map((shard) => h("p", { class: "quiet" }, `Cannot reach a node that runs shard ${int(shard)}.`));
-  if (!moves.length) return [empty("No contract would benefit from moving to another shard."), ...silent];
+  if (!moves.length) return unknown.length ? silent : empty("No contract would benefit from moving to another shard.");
   return [...moves.map((move, place) => {
     const more = move.contracts.length - 1, isChosen = place === chosen;
     const stuck = move.contracts.filter((one) => one.obstacle), isDeployed = Boolean(move.contracts[0].obstacle);

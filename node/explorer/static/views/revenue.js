@@ -24,7 +24,7 @@ export async function revenueView(app) {
   let decimalsFrom = "";
   /** Return an epoch's `revenue`, which is null if the node lacks it, or the `error`. */
   const read = async (epoch, now) => (known.get(epoch)?.isSettled ? known.get(epoch)
-    : unlessPruned(rpc.beacon("shard_getRevenue", null, `0x${epoch.toString(16)}`)).then((revenue) => ({ revenue, isSettled: epoch <= now - UNSETTLED }), (error) => ({ error })));
+    : unlessPruned(rpc.beacon("shard_getRevenue", null, `0x${epoch.toString(16)}`)).then((revenue) => ({ revenue, isSettled: epoch <= now - UNSETTLED && !revenue?.missing.length }), (error) => ({ error })));
   const status = guarded(paced(PAUSE_MS, async () => {
     const now = int(network.status.beacon.epoch), epochs = [...Array(Math.min(EPOCHS, now + 1)).keys()].map((back) => now - back);
     title.set(now, () => pill("plain", `Epoch ${count(now)}`));

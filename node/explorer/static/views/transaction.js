@@ -14,6 +14,7 @@ import { logs } from "../lib/logs.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { failureNotice } from "../lib/reason.js";
+import { orNull } from "../lib/rpc.js";
 import { abiName, cautionMarks, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
 import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
@@ -31,14 +32,15 @@ export async function transactionView(app, shardText, hash) {
   const body = slot(h("div", { class: "stack" }));
   const state = slot(h("span", { class: "heading-extra" })), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
   const tree = callTree(app), moved = movementList(rpc), totals = totalsPanel(rpc, hash);
-  let done = false, sent = [], delivered = null;
+  let done = null, sent = [], delivered = null, known = { problems: [], jobs: [] };
   const outcomePanel = guarded(async () => {
     const finality = network.finality(shard, int(done.blockNumber));
     const show = (pills) => state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
     const outcome = await outcomeOf(app, shard, done).catch((error) => {
-      show(outcomePills({ hasSucceeded: done.status === "0x1", problems: [], jobs: [], isPartial: true }));
+      show(outcomePills({ ...known, hasSuccess: done.status === "0x1", isPending: false, isPartial: true }));
       throw error;
     });
+    known = outcome;
     const failed = outcome.problems.slice(0, FAILURES_SHOWN), jobs = outcome.jobs.slice(0, FAILURES_SHOWN);
     const notices = await jobNotices(rpc, jobs).finally(() => show(outcomePills(outcome)));
     failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])) + jobsKey(jobs),
@@ -55,7 +57,7 @@ export async function transactionView(app, shardText, hash) {
     if (done) return refresh();
     const [transaction, receipt] = await Promise.all([rpc.shard(shard, "eth_getTransactionByHash", hash), rpc.shard(shard, "eth_getTransactionReceipt", hash)]);
     // A node that builds no blocks may still hold a transaction that the proposers have dropped.
-    const dropped = !receipt && await rpc.shard(shard, "shard_getDroppedTransaction", hash).catch(() => null);
+    const dropped = !receipt && await orNull(rpc.shard(shard, "shard_getDroppedTransaction", hash));
     const other = dropped && await replacementOf(rpc, shard, dropped);
     if (other || dropped?.replacedBy) {
       const label = other && isCancellation(other) ? (other.blockNumber ? "Cancelled" : "Cancelling") : "Replaced";

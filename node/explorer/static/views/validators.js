@@ -4,7 +4,7 @@ import { h, link, slot } from "../lib/dom.js";
 import { count, counted, int, short, visible } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { addressLink, amount, chainName, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
-import { isTransient } from "../lib/rpc.js";
+import { isUnanswered } from "../lib/rpc.js";
 
 export async function validatorsView(app, epochText) {
   const { network, rpc } = app;
@@ -20,12 +20,11 @@ export async function validatorsView(app, epochText) {
     const now = int(network.status.beacon.epoch);
     const epoch = epochText === undefined ? now : Number(epochText), key = `${epoch} ${now}`;
     if (shown === key) return;
-    steps.set(key, () => [epoch > 0 && link(`/validators/${epoch - 1}`, { class: "button plain" }, "← Previous"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
-      epoch <= now && link(`/validators/${epoch + 1}`, { class: "button plain" }, "Next →")].filter(Boolean));
-    const told = await rpc.beacon("beacon_getCommittees", `0x${epoch.toString(16)}`).catch((error) => {
-      if (isTransient(error)) throw error;
-      return { refused: error };
-    });
+    // A node keeps the committees of only a few epochs.
+    const [previous, told, next] = await Promise.all([epoch - 1, epoch, epoch + 1].map((each) => each >= 0 && committeesOf(rpc, each)));
+    const step = (route, text) => link(route, { class: "button plain" }, text);
+    steps.set(key, () => [previous.committees && step(`/validators/${epoch - 1}`, "← Previous"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
+      next.committees && step(`/validators/${epoch + 1}`, "Next →"), told.refused && step("/validators", "Current epoch")]);
     shown = key;
     seats.set(JSON.stringify(told), () => (told.refused ? h("p", { class: "empty" }, `Not available: ${visible(told.refused.message)}.`)
       : tight(["Chain", "Members", "*Weight", "*Active since"], told.committees.map((one) => [chainName(int(one.chain) === network.shardCount ? "beacon" : int(one.chain)),
@@ -38,6 +37,12 @@ export async function validatorsView(app, epochText) {
     h("div", { class: "heading" }, h("h2", { class: "section" }, "Committees"), steps.element), panel(null, [committees.element, seats.element]));
   return { title: "Validators", element, update: () => updateAll(stakes, committees) };
 }
+
+/** Return an epoch's `committees`, or the error with which the node has `refused` them. */
+const committeesOf = (rpc, epoch) => rpc.beacon("beacon_getCommittees", `0x${epoch.toString(16)}`).catch((error) => {
+  if (isUnanswered(error)) throw error;
+  return { refused: error };
+});
 
 /** A seat on a shard has one vote. Members of other committees vote with their stake. */
 function weight(members) {
