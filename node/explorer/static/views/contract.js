@@ -8,6 +8,7 @@ import { withChecksum } from "../lib/checksum.js";
 import { latestAccount } from "../lib/contracts.js";
 import { OUTBOX } from "../lib/decode.js";
 import { h, link, slot } from "../lib/dom.js";
+import { chainFailure } from "../lib/panels.js";
 import { chainMark, copyButton, empty, heading, nameOf, notFound, panel, pill } from "../lib/parts.js";
 import { briefly } from "../lib/waiting.js";
 import { senderList } from "../wallet/choosing.js";
@@ -32,7 +33,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   await app.session.loadTestAccounts();
   const senders = senderList(app.session), chosenAbi = abiChoice(address, () => update());
-  const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
+  const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), failures = slot(h("div", { class: "stack status" })), body = slot(h("div", { class: "stack" }));
   const sources = sourcePanels(app.config);
   let deployments = [];
   const creator = creatorNote(app, address, () => deployments);
@@ -40,7 +41,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
   const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy a contract with the same name, so check the address before you send a transaction.");
   const shortcut = address === OUTBOX && h("p", { class: "lead" }, "To send coins or tokens to another shard, use the ", link("/wallet", null, "Wallet page"), ".");
   const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), creator.elements,
-    caution, shortcut, notice.element,
+    caution, shortcut, failures.element, notice.element,
     startsWithSources ? [sources.element, body.element] : [body.element, sources.element]);
   let forms = [], lastRead = null, isUpdating = false;
 
@@ -57,10 +58,13 @@ export async function contractView(app, address, shardText, startsWithSources = 
       panel("Write contract", [list((form) => !isRead(form.entry) && !isForSystem(form), "This contract has no state-changing functions."), folded], senders.element));
   };
   const render = async () => {
-    const [accounts] = await Promise.all([Promise.all(shards.map((each) => latestAccount(app, each, address))), refreshAbis()]);
+    const [accounts] = await Promise.all([Promise.all(shards.map((each) => latestAccount(app, each, address).catch((error) => ({ error })))), refreshAbis()]);
     const holders = shards.filter((each) => accounts[each].hasCode);
     shard ??= holders[0] ?? null;
-    const hasCode = holders.includes(shard);
+    const hasCode = holders.includes(shard), unread = shards.filter((each) => accounts[each].error);
+    // A shard that cannot be read may have the contract.
+    if (!hasCode && unread.length) throw accounts[unread.includes(shard) ? shard : unread[0]].error;
+    failures.set(unread.join(), () => unread.map((each) => chainFailure("code", each, accounts[each].error)));
     const layers = hasCode ? accounts[shard].layers : [];
     deployments = hasCode ? [{ shard, code: layers[0].code }] : [];
     const owners = hasCode ? chosenAbi.owners(accounts[shard].owners) : [];
@@ -70,7 +74,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
       [implementation ? "Proxy" : "Contract", " · ", link(`/address/${address}`, null, "balances and transactions")],
       isVerified(abi) ? [abi.name, " ", pill("plain", "named by a user", "Anybody can verify a contract under any name")] : name ?? "Contract", shardTabs(address, holders, shard)));
     notice.set(JSON.stringify([hasCode, holders.length > 0]), () => (hasCode ? chosenAbi.element
-      : h("p", { class: "notice" }, holders.length ? `This address has no code on shard ${shard}, so choose another shard.` : "This address has no code on any shard that this node can read.")));
+      : h("p", { class: "notice" }, holders.length ? `This address has no code on shard ${shard}, so choose another shard.` : "This address has no code on any shard.")));
     body.set(owners.map(({ id }) => id).join(), () => build(owners));
     const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, app.session.address]);
     const due = state === lastRead ? [] : forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
