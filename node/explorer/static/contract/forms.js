@@ -4,7 +4,7 @@ import { h, ignoreRepeat, slot } from "../lib/dom.js";
 import { count, counted, short, sizeOf, visible } from "../lib/format.js";
 import { addressLink, pill } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
-import { CallRefused } from "../lib/rpc.js";
+import { CallRefused, isTransient } from "../lib/rpc.js";
 import { abiName } from "../lib/signatures.js";
 import { decodeValues, typeOf } from "../lib/values.js";
 import { callCommand, commandBox } from "../wallet/commands.js";
@@ -63,10 +63,11 @@ function field(draftKey, name, kind, placeholder, parse) {
   return { read, input, element: h("label", null, h("span", null, h("span", { class: "symbol" }, name), " ", h("small", { class: "mono" }, kind)), input) };
 }
 
-async function read({ app, shard, owners }, entry, call) {
+async function read({ app, shard, owners, onUnanswered }, entry, call) {
   try {
     return returned(entry, await app.rpc.shard(shard, "eth_call", { ...call, from: app.session.address }, "latest"));
   } catch (error) {
+    if (isTransient(error)) onUnanswered();
     return problem(error instanceof CallRefused ? refusal(error, owners) : visible(error.message));
   }
 }

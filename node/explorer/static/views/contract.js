@@ -47,7 +47,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
 
   const build = (owners) => {
     const entries = functionsOf(owners);
-    const target = { app, address, shard, owners };
+    const target = { app, address, shard, owners, onUnanswered: () => { lastRead = null; } };
     forms = [...entries.filter(isGetter), ...entries.filter((entry) => !isGetter(entry))].map((entry) => ({ entry, ...functionForm(target, entry) }));
     lastRead = null;
     const list = (wanted, nothing) => (forms.some(wanted) ? forms.filter(wanted).map((form) => form.element) : empty(nothing));
