@@ -17,8 +17,10 @@ Error = dict[str, object] | None
 _NODE = """
   const plain = fetch, now = Date.now, wait = setTimeout;
   const node = window.node = { requests: new Set(), running: 0, polls: 0, skipped: 0, fault: FAULT };
-  // Shorten the pause between polls. The page's clock is an hour ahead, so that TPS does not change during a test.
-  window.setTimeout = (run, ms) => wait(run, ms >= 1000 && ms !== 1500 ? 20 : ms);
+  // The pause between polls lasts only until the page is idle.
+  const whenIdle = (run) => wait(() => (node.running ? whenIdle(run) : (node.onIdle?.(), run())), 10);
+  window.setTimeout = (run, ms) => (ms >= 1000 && ms % 1000 === 0 ? whenIdle(run) : wait(run, ms));
+  // The page's clock is an hour ahead, so that TPS does not change during a test.
   Date.now = () => now() + 3_600_000 + node.skipped;
   const fails = (name) => (node.requests.add(name), Boolean(node.fault) && new RegExp(node.fault.pattern).test(name));
   const respond = async (url, options) => {
@@ -47,11 +49,12 @@ _NODE = """
   };
   /** Wait until two polls in a row have left the page as it was. */
   node.settled = async () => {
-    for (let last = null, since = 0; ; await new Promise((go) => wait(go, 5))) {
-      if (node.running || !document.querySelector('main') || document.querySelector('main[aria-busy] .view')) continue;
+    for (let last = null, since = 0; ; ) {
+      await new Promise((go) => { node.onIdle = go; });
+      if (document.querySelector('main[aria-busy]')) continue;
       const shown = JSON.stringify(texts());
       if (shown !== last) [last, since] = [shown, node.polls];
-      if (node.polls > since + 2) return JSON.parse(shown);
+      if (node.polls > since + 1) return JSON.parse(shown);
     }
   };
 """
@@ -95,13 +98,17 @@ def methods_of(page: Page) -> set[str]:
     return {name.split()[1] for name in page.evaluate("[...node.requests]")}
 
 
-_ADMISSION = re.compile(r"OUTAGE|no response|unavailable|could not be|Cannot reach|Not all messages checked|Not available|not yet reported|\|–$")
-_NEUTRAL = re.compile(r"^\|(Loading|Searched blocks|There is no response from|http://|\. Retrying)|^TPS\|–|Unknown$")
+_ADMISSION = re.compile(r"OUTAGE|no response|unavailable|could not be|Cannot reach|Not all messages checked|Not available|not yet reported")
+_NEUTRAL = re.compile(r"^\|(Searched blocks|The node rejected|The blocks that could be read|(Search|Address|On all shards)$)|\|–$")
+"""Headings and remarks that claim nothing about the missing data."""
 
 
-def wrong_texts(healthy: Counter[str], shown: Counter[str]) -> list[str]:
-    """Return the texts that claim something which the healthy page does not. If texts are missing without notice, return those."""
-    added = shown - healthy
+def wrong_texts(healthy: Counter[str], shown: Counter[str], also_true: str | None = None) -> list[str]:
+    """Return the texts that claim something which the healthy page does not. If texts are missing without notice, return those.
+
+    `also_true` matches texts that the healthy page has no room or no need for.
+    """
+    added = [text for text in shown - healthy if not (also_true and re.search(also_true, text))]
     if not any(_ADMISSION.search(text) for text in added):
         return [*added, *(f"missing: {text}" for text in healthy - shown)]
     return [text for text in added if not _ADMISSION.search(text) and not _NEUTRAL.search(text)]

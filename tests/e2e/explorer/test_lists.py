@@ -110,4 +110,4 @@ def test_transaction_list_reports_pruned_blocks_instead_of_appearing_empty(page:
       const list = listing.transactionList({ network }, source, '/', null, 'This address has no transactions.');
       await list.update();
       return list.element.textContent; })""")
-    assert text == "The blocks that could be read have no transactions.Transactions of shard 0 are missing: pruned history unavailable"
+    assert text == "Transactions of shard 0 are missing: pruned history unavailable"

@@ -53,6 +53,13 @@ ROUTES = {
 }
 POLLED = {"shard_getNetwork", "shard_getSupply", "shard_getPendingReceipts", "abis.json"}
 """Every page requests these, so they fail only for the views that show their results."""
+ALSO_TRUE = {
+    "overview": r"^(Transaction hash|Block|Method|From|To|Value|Chain|Transactions)\|",
+    "searchView": r"^\|(Tickets|0x\w+ on shards? [01, ]+)$",
+    "transactionView": r"^\|Success$",
+}
+"""Without one shard, older rows of the other shard move up. An incomplete search lists its match instead of opening it.
+A transaction whose messages could not be checked says so beside its own status."""
 PILLS = "[...document.querySelectorAll('.heading .pill')].map((one) => one.textContent)"
 STEPS = "[...document.querySelectorAll('.steps a')].map((one) => [one.textContent, one.href])"
 TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, known_account(1).address)
@@ -73,7 +80,7 @@ def subjects(dev: Dev) -> dict[str, str]:
     reverted = dev.send(0, shop, SHOP.encode_call("buy", 2))
     with connect(dev.description["url"], dev.folder) as network:
         token = network.deploy_token("Gold", "GLD", supply=1000)
-        transfer = token.on[0].write.crossTransfer(1, known_account(1).address, 5, value=COIN // 10)
+        transfer = token.on[0].write.sendTo(1, known_account(1).address, 5, value=COIN // 10)
     dev.send(0, "0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("delegate", 0), 50 * COIN)
     waiter, chain_id = known_account(5), dev.description["shards"][0]["chainId"]
     replaced, queued = (
@@ -111,7 +118,7 @@ def test_view_gives_no_wrong_answer_while_a_request_fails_and_recovers(page: Pag
     faults += [("^/shard/1 ", NO_PEER), ("^/shard/0 ", TIMEOUT), ("^/shard/", LOST)]
     problems = {}
     for pattern, error in faults:
-        problems[pattern, "wrong"] = wrong_texts(healthy, load(page, url, pattern, error))
+        problems[pattern, "wrong"] = wrong_texts(healthy, load(page, url, pattern, error), ALSO_TRUE.get(view))
         recovered = recover(page)
         problems[pattern, "not recovered"] = [*(recovered - healthy), *(healthy - recovered)]
     # The node stops while the page is open, and then the page is opened while the node is stopped.
@@ -120,7 +127,8 @@ def test_view_gives_no_wrong_answer_while_a_request_fails_and_recovers(page: Pag
     problems["opened", "wrong"] = wrong_texts(healthy, settled(page))
     recovered = recover(page)
     problems["opened", "not recovered"] = [*(recovered - healthy), *(healthy - recovered)]
-    assert not any(problems.values()), "\n".join(f"{case}: {texts[:12]}" for case, texts in problems.items() if texts)
+    report = "\n".join(f"{case}: {texts}" for case, texts in problems.items() if texts)
+    assert not report, report
 
 
 def test_held_transfer_stays_a_success_when_the_node_stops(page: Page, tmp_path: Path) -> None:
@@ -181,13 +189,16 @@ def test_pending_delegation_shows_its_amount(page: Page, dev: Dev, home: str) ->
 
 @pytest.mark.parametrize("text", ["GLD", "Gold coin"])
 def test_search_for_a_token_says_how_to_find_it(page: Page, home: str, text: str) -> None:
-    page.open(home + "/")
+    load(page, home + "/")
     search(page, text)
     page.wait_text("The search does not cover the names and symbols that tokens report. Enter the token's address")
 
 
 def test_validators_page_links_only_to_epochs_that_the_node_has(page: Page, dev: Dev, home: str) -> None:
-    dev.shards[0].call("dev_mineEpochs", "0x3")
+    for _ in range(6):
+        dev.shards[0].call("dev_jumpEpoch")
+        for shard in range(2):
+            dev.send(shard, BUYER.address)
     urls = [home + "/validators"]
     for url in urls:
         load(page, url)

@@ -72,8 +72,9 @@ export function transactionList({ network, rpc }, source, base, cursor, nothing,
   let shown = null, page = { rows: [], ranges: [] }, sequels = { marks: new Map(), refunds: [] }, followed = null;
   const render = () => {
     const { rows, older, refused } = page, refunds = sequels.refunds.map(({ id }) => id);
-    body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.map(({ refusal }) => refusal), [...sequels.marks], refunds]), () => [
-      table(["Transaction hash", "Block", "Age", "Method", "From", "To", "Value"], withSequels(rows, sequels),
+    const hasRead = rows.length > 0 || !refused.length || page.ranges.some(({ first, last }) => first <= last);
+    body.set(JSON.stringify([hasRead, rows.map((row) => row.hash), older, refused.map(({ refusal }) => refusal), [...sequels.marks], refunds]), () => [
+      hasRead && table(["Transaction hash", "Block", "Age", "Method", "From", "To", "Value"], withSequels(rows, sequels),
         older && !excerpt ? "These blocks have no transactions. Older blocks may have some."
           : refused.length ? "The blocks that could be read have no transactions." : nothing),
       ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
