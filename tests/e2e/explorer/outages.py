@@ -43,7 +43,7 @@ _NODE = """
       const { parentElement: parent, data } = walker.currentNode;
       const label = parent.closest('td')?.dataset.name ?? parent.closest('dd')?.previousElementSibling?.textContent ?? '';
       const text = parent.closest('[role=alert]') ? 'OUTAGE' : `${label}|${data.trim()}`;
-      if (/[\\w–]/.test(data) && !parent.closest('time, .weave')) found.push(text);
+      if (/[\\w\\u2013]/.test(data) && !parent.closest('time, .weave')) found.push(text);
     }
     return found;
   };
@@ -99,7 +99,7 @@ def methods_of(page: Page) -> set[str]:
 
 
 _ADMISSION = re.compile(r"OUTAGE|no response|unavailable|could not be|Cannot reach|Not all messages checked|Not available|not yet reported")
-_NEUTRAL = re.compile(r"^\|(Searched blocks|The node rejected|The blocks that could be read|(Search|Address|On all shards)$)|\|–$")
+_NEUTRAL = re.compile(r"^\|(Searched blocks|The node rejected|The blocks that could be read|(Search|Address|On all shards)$)|\|\u2013$")
 """Headings and remarks that claim nothing about the missing data."""
 
 

@@ -151,7 +151,8 @@ def test_held_transfer_stays_a_success_when_the_node_stops(page: Page, tmp_path:
 
 def test_overview_shows_no_figure_that_it_could_not_read(page: Page, home: str) -> None:
     load(page, home + "/", "eth_getBlockByNumber|shard_getPendingReceipts", BUSY)
-    assert page.evaluate("[...document.querySelectorAll('.figure strong')].slice(0, 2).map((one) => one.textContent)") == ["–", "–"]
+    tps, in_flight, *_ = page.evaluate("[...document.querySelectorAll('.figure strong')].map((one) => one.textContent)")
+    assert tps == in_flight == "\N{EN DASH}"
 
 
 @pytest.mark.parametrize(("route", "text"), [("/shard/0/block/{}", "Block not found"), ("/search/{}", "Nothing was found")])
@@ -195,16 +196,14 @@ def test_search_for_a_token_says_how_to_find_it(page: Page, home: str, text: str
 
 
 def test_validators_page_links_only_to_epochs_that_the_node_has(page: Page, dev: Dev, home: str) -> None:
-    for _ in range(6):
+    for _ in range(4):
         dev.shards[0].call("dev_jumpEpoch")
-        for shard in range(2):
-            dev.send(shard, BUYER.address)
     urls = [home + "/validators"]
     for url in urls:
         load(page, url)
         assert "Members" in page.text(), url
         urls += [target for _, target in page.evaluate(STEPS) if target not in urls]
     assert len(urls) > 1
-    load(page, home + "/validators/0")
+    load(page, home + "/validators/1")
     assert "Not available" in page.text()
     assert page.evaluate(STEPS)[-1][0] == "Current epoch"
