@@ -98,7 +98,10 @@ def methods_of(page: Page) -> set[str]:
     return {name.split()[1] for name in page.evaluate("[...node.requests]")}
 
 
-_ADMISSION = re.compile(r"OUTAGE|no response|unavailable|could not be|Cannot reach|Not all messages checked|Not available|not yet reported")
+_ADMISSION = re.compile(
+    r"OUTAGE|no response|unavailable|could not be|Cannot reach|Not all messages checked"
+    r"|Not available|not yet reported|^Transferred\|Unknown$"
+)
 _NEUTRAL = re.compile(r"^\|(Searched blocks|The node rejected|The blocks that could be read|(Search|Address|On all shards)$)|\|\u2013$")
 """Headings and remarks that claim nothing about the missing data."""
 
