@@ -16,7 +16,7 @@ export function tokensOf({ network, rpc }, address) {
   const shards = holdings.map((one) => guarded(async () => {
     await one.follow();
     const versions = holdings.map(({ version }) => version);
-    const isSearched = versions.every(Boolean) && hasSearched(holdings.map(({ search }) => search));
+    const isSearched = versions.every(Boolean) && holdings.every(({ search }) => hasSearched([search]));
     body.set([...versions, isSearched].join(), () => content(holdings, address, isSearched));
     notes.show(holdings.map(({ search }) => search));
   }));
