@@ -1,14 +1,14 @@
-"""The specification's test chain, executed by py-evm under each block's own fork and written into a shard's store.
+"""The specification's test chain, executed and written into a shard's store.
 
-A shard has Prague's rules from its first block, so our engine cannot execute that chain. Only the RPC responses about it are tested.
-Headers from before Prague are stored with the newer fields empty.
+A shard has Prague's rules from its first block, so py-evm executes the blocks up to Prague, each under its own fork. Our engine executes
+the later ones (`later_blocks`). Headers from before Prague are stored with the newer fields empty, and Amsterdam's without their new fields.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 import rlp.codec
 from eth.chains.base import MiningChain
@@ -42,16 +42,16 @@ from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
 from shard.database import MemoryDatabase
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of
+from shard.engine.interface import TransactionOutcome
 from shard.executor.blocks.terms import next_base_fee
 from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis, StoredLog, StoredTransaction
 from shard.executor.store.store import BlockStore
 from shard.results import BlockResult
 from shard.views import Log, big
-from tests.conformance.cases import VECTORS
+from tests.conformance.archives import specification_file
+from tests.conformance.rpc import later_blocks
 
-FOLDER = VECTORS / "execution-apis" / "tests"
-LAST_BLOCK = 47
-"""From the next one on, the chain is of forks after Prague, which the library does not have."""
+LAST_PRAGUE_BLOCK = 47
 FORKS = (
     (0, HomesteadVM.configure(support_dao_fork=False)),
     (3, TangerineWhistleVM),
@@ -177,15 +177,38 @@ def _transactions(block: Any, receipts: list[Any]) -> tuple[StoredTransaction, .
     return tuple(stored)
 
 
-def _stored(block: Any, size: int, transactions: tuple[StoredTransaction, ...], shards: int) -> StoredBlock:
-    header = _header(block.header)
+def _later_transactions(outcomes: list[TransactionOutcome]) -> tuple[StoredTransaction, ...]:
+    stored = []
+    first_log = 0
+    for outcome in outcomes:
+        stored.append(
+            StoredTransaction(
+                raw=outcome.raw,
+                hash=outcome.hash,
+                sender=outcome.sender,
+                to=outcome.to,
+                status=outcome.status,
+                gas_used=outcome.gas_used,
+                cumulative_gas_used=outcome.cumulative_gas_used,
+                effective_gas_price=big(outcome.effective_gas_price),
+                contract_address=outcome.contract_address,
+                first_log=first_log,
+                logs=tuple(StoredLog(log.address, log.topics, log.data) for log in outcome.logs),
+                logs_bloom=b"" if outcome.logs_bloom == EMPTY_BLOOM else outcome.logs_bloom,
+            )
+        )
+        first_log += len(outcome.logs)
+    return tuple(stored)
+
+
+def _stored(block_hash: bytes, header: ShardHeader, size: int, transactions: tuple[StoredTransaction, ...]) -> StoredBlock:
     result = BlockResult(
-        hash=block.hash,
+        hash=block_hash,
         parent=header.parent_hash,
         number=header.number,
         timestamp=header.timestamp,
         header=header.encode(),
-        summary=empty_summary(shards).encode(),
+        summary=empty_summary(1).encode(),
         gas_used=header.gas_used,
         base_fee=big(header.base_fee_per_gas),
         next_base_fee=big(next_base_fee(header)),
@@ -197,33 +220,50 @@ def _stored(block: Any, size: int, transactions: tuple[StoredTransaction, ...], 
     return StoredBlock(result, 0, {}, size)
 
 
-def build() -> tuple[Genesis, MemoryDatabase]:
-    """Return a network whose shard 0 has the chain's id, and that shard's store with blocks 0 to `LAST_BLOCK`.
+def _genesis(config: dict[str, Any]) -> Genesis:
+    times = {"osaka_time": config["osakaTime"], "amsterdam_time": config["amsterdamTime"]}
+    forks = Parameters(shard_count=1, rules_version=3, transaction_gas_cap=True, **times)
+    parameters = forks.model_copy(update={"chain_id_base": config["chainId"]})
+    validator = GenesisValidator(public_key=b"\x01" * 48, proof_of_possession=b"\x02" * 96, stake=1, fee_address=b"\x03" * 20)
+    return Genesis(parameters=parameters, timestamp=0, seed=bytes(32), validators=(validator,))
 
-    Every block is executed and must match its header.
-    """
-    given = json.loads((FOLDER / "genesis.json").read_text())
+
+class Chain(NamedTuple):
+    """A network whose shard 0 has the test chain's id, and that shard's store."""
+
+    genesis: Genesis
+    database: MemoryDatabase
+    hashes: dict[bytes, bytes]
+    """The chain's hash of each encoded header. It is not the hash of that encoding if fields were added or left out."""
+
+
+def build() -> Chain:
+    """Import the test chain. Every block is executed and must match its header."""
+    given = json.loads(specification_file("tests/genesis.json"))
     held = MemoryDB()
     chain = _start(given, AtomicDB(held))
-    parameters = Parameters(shard_count=1).model_copy(update={"chain_id_base": given["config"]["chainId"]})
-    validator = GenesisValidator(public_key=b"\x01" * 48, proof_of_possession=b"\x02" * 96, stake=1, fee_address=b"\x03" * 20)
-    genesis = Genesis(parameters=parameters, timestamp=0, seed=bytes(32), validators=(validator,))
+    genesis = _genesis(given["config"])
     database = MemoryDatabase()
     store = BlockStore(database)
     first = chain.get_canonical_block_by_number(0)
-    block = _stored(first, len(rlp.encode(first)), (), 1)
-    store.put_genesis(StoredGenesis(STORE_VERSION, genesis.root, 0, first.hash, b""), block, b"", {})
-    for raw in _blocks((FOLDER / "chain.rlp").read_bytes()):
-        height = chain.get_canonical_head().block_number + 1
-        if height > LAST_BLOCK:
-            break
-        parsed = rlp.decode(raw, chain.get_vm_class_for_block_number(height).get_block_class())
-        imported = chain.import_block(parsed).imported_block
-        transactions = _transactions(imported, imported.get_receipts(chain.chaindb))
-        block = _stored(imported, len(raw), transactions, 1)
+    header = _header(first.header)
+    blocks = [_stored(first.hash, header, len(rlp.encode(first)), ())]
+    store.put_genesis(StoredGenesis(STORE_VERSION, genesis.root, 0, first.hash, b""), blocks[0], b"", {})
+    for height, raw in enumerate(_blocks(specification_file("tests/chain.rlp")), 1):
+        plain = rlp.decode(raw)
+        if height <= LAST_PRAGUE_BLOCK:
+            imported = chain.import_block(rlp.decode(raw, chain.get_vm_class_for_block_number(height).get_block_class())).imported_block
+            transactions = _transactions(imported, imported.get_receipts(chain.chaindb))
+            header = _header(imported.header)
+        else:
+            outcomes = later_blocks.execute(plain, header, held.kv_store, genesis.parameters, lambda number: blocks[number].result.hash)
+            transactions = _later_transactions(outcomes)
+            header = later_blocks.header_of(plain)
+        block = _stored(keccak256(rlp.encode(plain[0])), header, len(raw), transactions)
         body = ShardBlock(block.result.header, (), tuple(t.raw for t in transactions)).encode()
         store.put_block(block, body, transactions, (), {})
         store.make_canonical([block])
+        blocks.append(block)
     database.write_batch([(b"s" + key, value) for key, value in held.kv_store.items() if len(key) == 32], sync=False)
-    store.set_finalized_height(LAST_BLOCK)
-    return genesis, database
+    store.set_finalized_height(header.number)
+    return Chain(genesis, database, {block.result.header: block.result.hash for block in blocks})

@@ -12,15 +12,20 @@ from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
+from primitives.headers import ShardHeader
+from tests.conformance.archives import specification_files
 from tests.conformance.cases import Case
-from tests.conformance.rpc.chain import FOLDER, build
+from tests.conformance.rpc.chain import build
 from tests.conformance.rpc.node import serve
 from tests.conformance.rpc.schema import problems, results
 from tests.node.clocks import run_on_stopped_clock
 
 Json = dict[str, Any]
 ANSWERS = Path(__file__).parent / "answers.toml"
+TRACING = "debug_trace"
+REVERTED = "execution reverted"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,12 +43,14 @@ class File:
 def files() -> tuple[File, ...]:
     """Return all exchange files, sorted by name."""
     found = []
-    for path in sorted(FOLDER.glob("*/*.io")):
-        lines = path.read_text().splitlines()
+    for path, text in specification_files("tests/*/*.io").items():
+        lines = text.splitlines()
         asked = [json.loads(line[3:]) for line in lines if line.startswith(">> ")]
         answered = [json.loads(line[3:]) for line in lines if line.startswith("<< ")]
         exchanges = tuple(zip(asked, answered, strict=True))
-        found.append(File(f"{path.parent.name}/{path.stem}", exchanges, any(line.startswith("// speconly") for line in lines)))
+        # The schema of a trace accepts any value, so traces are always compared.
+        is_form_only = not path.parent.name.startswith(TRACING) and any(line.startswith("// speconly") for line in lines)
+        found.append(File(f"{path.parent.name}/{path.stem}", exchanges, is_form_only))
     return tuple(found)
 
 
@@ -57,14 +64,27 @@ def by_schema() -> dict[str, Json]:
 def answers() -> dict[str, list[Json]]:
     """Return the node's responses by file."""
     given: dict[str, list[Json]] = {}
+    chain = build()
+    own_hash = ShardHeader.chain_hash
 
     async def ask() -> None:
-        async with serve(*build()) as client:
+        async with serve(chain.genesis, chain.database) as client:
             for file in files():
                 given[file.name] = [(await client.post(request)).json for request, _ in file.exchanges]
 
-    run_on_stopped_clock(ask)
+    with patch.object(ShardHeader, "chain_hash", lambda header: chain.hashes.get(header.encode()) or own_hash(header)):
+        run_on_stopped_clock(ask)
     return given
+
+
+def _without_error_texts(trace: Any) -> Any:
+    """Return a trace without the texts that the specification leaves to the client: those of errors other than a revert."""
+    if isinstance(trace, list):
+        return [_without_error_texts(each) for each in trace]
+    if not isinstance(trace, dict):
+        return trace
+    masked = {name: _without_error_texts(field) for name, field in trace.items()}
+    return masked | {"error": "*"} if trace.get("error") and trace["error"] != REVERTED else masked
 
 
 def _differences(file: File) -> list[str]:
@@ -75,8 +95,13 @@ def _differences(file: File) -> list[str]:
             found.append(f"id {answer['id']!r}")
         if error.get("code") != wanted.get("code"):
             found.append(f"error {error}, not {wanted}" if wanted else f"error {error}")
-        elif not wanted and answer["result"] != expected["result"]:
-            found.append(_first_difference(answer["result"], expected["result"]))
+        elif not wanted:
+            have = answer["result"]
+            want = expected["result"]
+            if file.name.startswith(TRACING):
+                have, want = _without_error_texts([have, want])
+            if have != want:
+                found.append(_first_difference(have, want))
     return found
 
 
@@ -120,7 +145,7 @@ def _check_calls(have: list[Json], want: list[Json]) -> None:
     """Compare the call results of the trailing blocks that both simulations have."""
     common = min(len(have), len(want))
     for mine, theirs in zip(have[-common:], want[-common:], strict=True):
-        assert _calls(mine) == _calls(theirs)
+        assert _calls(mine) == _calls(theirs), _first_difference(_calls(mine), _calls(theirs))
 
 
 def cases() -> list[Case]:

@@ -8,9 +8,9 @@ from typing import Any
 
 import yaml
 
-from tests.conformance.cases import VECTORS
+from tests.conformance.archives import specification_files
 
-SOURCES = VECTORS / "execution-apis" / "src"
+_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 TYPES: dict[str, type | tuple[type, ...]] = {
     "string": str,
     "array": list,
@@ -24,16 +24,17 @@ TYPES: dict[str, type | tuple[type, ...]] = {
 
 @cache
 def schemas() -> dict[str, Any]:
-    """Return the schemas by name."""
-    files = sorted((SOURCES / "schemas").glob("*.yaml"))
-    return {name: schema for file in files for name, schema in yaml.safe_load(file.read_text()).items()}
+    """Return the schemas by name, and those with an `$id` also by its last part."""
+    texts = specification_files("src/schemas/*.yaml").values()
+    by_name = {name: schema for text in texts for name, schema in yaml.load(text, _LOADER).items()}
+    return by_name | {schema["$id"].rpartition("/")[2]: schema for schema in by_name.values() if "$id" in schema}
 
 
 @cache
 def results() -> dict[str, Any]:
     """Return the result schema of each method."""
-    files = [file for folder in ("eth", "debug", "txpool") for file in sorted((SOURCES / folder).glob("*.yaml"))]
-    return {method["name"]: method["result"]["schema"] for file in files for method in yaml.safe_load(file.read_text())}
+    texts = [text for folder in ("eth", "debug", "txpool") for text in specification_files(f"src/{folder}/*.yaml").values()]
+    return {method["name"]: method["result"]["schema"] for text in texts for method in yaml.load(text, _LOADER)}
 
 
 def problems(value: Any, schema: dict[str, Any], where: str = "$") -> list[str]:
