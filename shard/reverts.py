@@ -27,7 +27,8 @@ def revert_reason(output: bytes) -> str | None:
     """Return the text of a Solidity `Error(string)` or `Panic(uint256)`, or None for any other output."""
     try:
         if output[:4] == _ERROR_SELECTOR:
-            return str(abi_decode(("string",), output[4:])[0])
+            # Handwritten contracts may leave the text unpadded, which geth accepts.
+            return str(abi_decode(("string",), output[4:], strict=False)[0])
         if output[:4] == _PANIC_SELECTOR:
             code = int(abi_decode(("uint256",), output[4:])[0])
             return _PANICS.get(code, f"unknown panic code: {code:#x}")

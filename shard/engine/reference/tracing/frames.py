@@ -59,8 +59,7 @@ class Frame:
             body["output"] = _data(self.output)
         if self.error:
             body["error"] = self.error
-            reason = revert_reason(self.output)
-            if reason is not None:
+            if reason := revert_reason(self.output):
                 body["revertReason"] = reason
         if with_logs and self.logs:
             body["logs"] = self.logs
@@ -85,7 +84,10 @@ class CallTracer:
         """Stack of the running frames, each with its index in the list of all frames."""
         self._skipped = 0
         """Number of running frames that are left out of the trace, for example because the request set `onlyTopCall`."""
-        self._logs = 0
+        self.next_log = 0
+        """Index in the block of the next log. The logs of a failed frame give their indices back, as they are in no receipt."""
+        self._first_logs: list[int] = []
+        """The value of `next_log` at the start of each running frame, including the frames that are left out."""
         self.next_call: tuple[str, bytes | None] = ("CALL", None)
         """Opcode name and target address of the call that the current instruction is about to make."""
 
@@ -107,6 +109,7 @@ class CallTracer:
 
     def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
         """Record the start of a frame. `data` is the input of a call, or the init code of a creation."""
+        self._first_logs.append(self.next_log)
         # The delivery of a refused move runs a second top-level call, to send it back. A trace has only one root.
         if self._skipped or (self._config.only_top_call and self._open) or (self._frames and not self._open):
             self._skipped += 1
@@ -120,6 +123,9 @@ class CallTracer:
 
     def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
         """Record the end of the innermost frame. Only a success or a revert has output."""
+        first_log = self._first_logs.pop()
+        if error is not None:
+            self.next_log = first_log
         if self._skipped:
             self._skipped -= 1
             return
@@ -138,13 +144,14 @@ class CallTracer:
         self.close_frame(0, InsufficientFunds, b"")
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
+        index = self.next_log
+        self.next_log += 1
         if not self._config.with_log or self._skipped:
             return
         self._budget.take(LOG_BYTES + 2 * len(data) + 70 * len(topics))
         frame = self._open[-1][0]
         fields: dict[str, object] = {"address": _data(address), "topics": [f"0x{topic:064x}" for topic in topics], "data": _data(data)}
-        frame.logs.append({"index": hex(self._logs), **fields, "position": hex(frame.inner)})
-        self._logs += 1
+        frame.logs.append({"index": hex(index), **fields, "position": hex(frame.inner)})
 
     def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
         """Record a SELFDESTRUCT, which the trace shows as one more frame."""
@@ -168,6 +175,9 @@ class CallTracer:
         top = self._frames[0]
         # The shard can reject a delivery whose frame has succeeded.
         top.error = top.error or traced.error
+        if top.error:
+            for failed in self._frames:
+                failed.logs = []
         top.gas = traced.gas
         top.gas_used = traced.gas_used
         return self._frames

@@ -57,15 +57,21 @@ def trace_items(
     """
     # The caller must pass a `block` that is newly started on `state`.
     budget = TraceBudget(config.bytes_max)
+    logs_before = 0
     for place, item in enumerate(items):
         meter()
         tracer = _tracer(state, config, budget) if place in indices else None
+        if isinstance(tracer, CallTracer):
+            tracer.next_log = logs_before
         state.set_tracer(tracer)
         if isinstance(item, CrossShardReceipt):
-            traced = _traced_receipt(item, block.deliver(item), block.parameters)
+            outcome = block.deliver(item)
+            traced = _traced_receipt(item, outcome, block.parameters)
         else:
             transaction, sender = item
-            traced = _traced_transaction(state, transaction, block.apply(transaction, sender, meter))
+            outcome = block.apply(transaction, sender, meter)
+            traced = _traced_transaction(state, transaction, outcome)
+        logs_before += len(outcome.logs)
         if tracer is not None:
             yield tracer.result(traced)
 

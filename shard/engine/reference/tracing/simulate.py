@@ -232,8 +232,8 @@ class _Block:
         tip = transaction.max_priority_fee_per_gas
         if self._options.validation:
             check_nonce(transaction, nonce)
-            if nonce >= NONCE_MAX:
-                raise InvalidTransaction(TransactionReason.NONCE_MAX, f"nonce has max value: {nonce}", nonce=nonce)
+        if nonce >= NONCE_MAX:
+            raise InvalidTransaction(TransactionReason.NONCE_MAX, f"nonce has max value: {nonce}", nonce=nonce)
         if self._options.validation or fee or tip:
             check_fee(fee, base_fee)
         check_funds(transaction, balance)

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from eth.exceptions import FullStack, InsufficientStack, OutOfGas, Revert, VMError
+from eth.exceptions import Revert, VMError
 
-from shard.engine.reference.creation import InitCodeTooLarge
 from shard.engine.reference.tracing.errors import geth_error
 from shard.views import StepFormat
 
 WORD_BYTES = 32
-_EARLY_ERRORS = (OutOfGas, InitCodeTooLarge, InsufficientStack, FullStack)
-"""The errors that geth detects before it runs an opcode. It shows only these in the opcode's own struct log."""
 
 
 def _strings(items: list[str], prefix: str = "") -> str:
@@ -34,6 +31,8 @@ class GethFields:
     """True if `refund` is that of the whole transaction. Otherwise it is that of the current frame."""
     counts_creation_gas = False
     """True if the `gasCost` of CREATE and CREATE2 includes the gas for the new frame, as that of a call always does."""
+    shows_attempt = False
+    """True if a step that halts its frame shows the gas and the slot that it asked for. Otherwise it costs 0 and has no `storage`."""
 
     def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:
         """Return whether a STOP gets a struct log. A frame without code runs one too. `is_first` is true for the trace's first step."""
@@ -55,7 +54,7 @@ class GethFields:
         return ',"storage":{' + ",".join(f'"0x{slot:064x}":"0x{word:064x}"' for slot, word in slots.items()) + "}"
 
     def error(self, error: VMError) -> str:
-        return f',"error":"{geth_error(type(error).__name__)}"' if isinstance(error, _EARLY_ERRORS) else ""
+        return "" if isinstance(error, Revert) else f',"error":"{geth_error(type(error).__name__)}"'
 
     def return_value(self, output: bytes) -> str:
         """Return the value of the whole trace's field `returnValue`."""
@@ -67,6 +66,7 @@ class AnvilFields(GethFields):
 
     prevrandao = "DIFFICULTY"
     sums_refunds = False
+    shows_attempt = True
     counts_creation_gas = True
 
     def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:
@@ -81,15 +81,13 @@ class AnvilFields(GethFields):
     def return_data(self, data: bytes) -> str:
         return f',"returnData":"0x{data.hex()}"'
 
-    def error(self, error: VMError) -> str:
-        return "" if isinstance(error, Revert) else f',"error":"{geth_error(type(error).__name__)}"'
-
 
 class Hardhat2Fields(GethFields):
     """Writes the fields as Hardhat 2 does. Words have 64 digits and no `0x`."""
 
     prevrandao = "DIFFICULTY"
     repeats_storage = True
+    shows_attempt = True
     counts_creation_gas = True
 
     def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:

@@ -57,7 +57,7 @@ class _Storage:
 class _OpenFrame:
     """The opcode tracer's bookkeeping for a call frame that is still running."""
 
-    __slots__ = ("counter", "gas", "memory", "memory_field", "refund", "storage")
+    __slots__ = ("accessed_slot", "counter", "gas", "memory", "memory_field", "refund", "replaced_word", "storage")
 
     def __init__(self, refund: int, storage: _Storage) -> None:
         self.counter = 0
@@ -67,6 +67,10 @@ class _OpenFrame:
         self.gas = 0
         """Gas left before the current step."""
         self.storage = storage
+        self.accessed_slot = 0
+        """The slot of the last SLOAD or SSTORE."""
+        self.replaced_word: int | None = None
+        """The value that `storage` had for that slot before, or None if it lacked the slot."""
         self.memory: bytes | None = None
         """The memory that `memory_field` shows. Most steps leave it unchanged, so they share the field."""
         self.memory_field = ""
@@ -157,6 +161,8 @@ class StructLogTracer:
                 slot = stack_item(computation, 0)
                 is_store = code == opcode_values.SSTORE
                 word = stack_item(computation, 1) if is_store else computation.state.get_storage(computation.msg.storage_address, slot)
+                frame.replaced_word = frame.storage.slots.get(slot)
+                frame.accessed_slot = slot
                 frame.storage.slots[slot] = word
                 frame.storage.field = fields.storage(frame.storage.slots)
             details.append(frame.storage.field)
@@ -181,11 +187,24 @@ class StructLogTracer:
         """Complete the struct log of an opcode that failed or reverted. `place` is the value that `before` returned."""
         if place is None:
             return
+        if not isinstance(error, Revert) and not self._fields.shows_attempt:
+            self._parts[place[0]] = f'{place[1]},"gasCost":0{self._fields.error(error)}'
+            if code in _STORING and not self._config.disable_storage:
+                self._take_back_storage(self._open[-1])
+            return
         meter = cast(Any, computation)._gas_meter
         cost = self._open[-1].gas - meter.gas_remaining - meter.spilled
         if isinstance(error, OutOfGas):
             cost += meter.requested
         self._parts[place[0]] = f'{place[1]},"gasCost":{cost}{_state_gas_cost(meter.state_gas)}{self._fields.error(error)}'
+
+    def _take_back_storage(self, frame: _OpenFrame) -> None:
+        """Remove a failed SLOAD or SSTORE from the slots that later steps show, and `storage` from its own struct log."""
+        if frame.replaced_word is None:
+            del frame.storage.slots[frame.accessed_slot]
+        else:
+            frame.storage.slots[frame.accessed_slot] = frame.replaced_word
+        self._parts[-2] = ""  # `storage` is the last field before the closing brace.
 
     def result(self, traced: TracedTransaction) -> bytes:
         head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": self._fields.return_value(self._output)}
