@@ -78,6 +78,7 @@ def _of_blocks(story: Story) -> Iterator[Question]:
     for by, place in (("Number", number), ("Hash", hash)):
         yield Question(f"eth_getBlockBy{by}", (place, False))
         yield Question(f"eth_getBlockBy{by} with transactions", (place, True))
+        yield Question(f"eth_getHeaderBy{by}", (place,))
         yield Question(f"eth_getBlockTransactionCountBy{by}", (place,))
         yield Question(f"eth_getUncleCountByBlock{by}", (place,))
         yield Question(f"eth_getUncleByBlock{by}AndIndex", (place, "0x0"))

@@ -12,7 +12,7 @@ from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.errors import invalid_params
 from node.rpc.limits import LOGS_ADDRESSES_MAX
-from node.rpc.params.forms import parse_address, parse_block, parse_hash, parse_number_or_tag, parse_object, parse_quantity
+from node.rpc.params.forms import check_fields, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_object, parse_quantity
 from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, TraceConfig, TraceFilter
 
@@ -36,6 +36,7 @@ def _config(value: object, where: str) -> TraceConfig:
 
 def _filter(value: object, where: str) -> TraceFilter:
     fields = parse_object(value, where, "a filter object")
+    check_fields(fields, ("fromBlock", "toBlock", "fromAddress", "toAddress", "after", "count", "mode"), where)
 
     def height(name: str, default: str) -> int | str:
         return default if fields.get(name) is None else parse_number_or_tag(fields[name], f"{where}, field {name}")

@@ -11,7 +11,7 @@ import trio
 from node.rpc import methods
 from node.rpc.context import Context, Method
 from node.rpc.declarations import DECLARED, Cost, Declaration, network_method
-from node.rpc.methods.schemas import ResultSchemas, result_schemas
+from node.rpc.methods.schemas import ResultSchemas, result_schemas, without_recursion
 from node.rpc.render import Json
 from primitives.parameters import Parameters
 from shard.failures import FAILURES
@@ -65,7 +65,7 @@ def describe(methods: Mapping[str, Declaration], version: str, schemas: ResultSc
         "openrpc": OPENRPC_VERSION,
         "info": {"title": "shardnet JSON-RPC", "version": version},
         "methods": [_described(name, methods[name], schemas) for name in sorted(methods)],
-        "components": {"schemas": schemas.by_record},
+        "components": {"schemas": without_recursion(schemas.by_record)},
     }
 
 

@@ -50,6 +50,26 @@ def result_schemas() -> ResultSchemas:
     return ResultSchemas(dict(zip(types, schemas[: len(types)], strict=True)), by_record)
 
 
+def without_recursion(by_record: dict[str, Schema]) -> dict[str, Schema]:
+    """Return the records' schemas with each reference of a record to itself replaced by a plain object.
+
+    OpenRPC's own parser expands every reference, so it never finishes with a schema that contains itself.
+    """
+    return {name: _without_reference(schema, name) for name, schema in by_record.items()}
+
+
+def _without_reference(part: Any, record: str) -> Any:
+    if isinstance(part, list):
+        return [_without_reference(each, record) for each in part]
+    if not isinstance(part, dict):
+        return part
+    fields = {key: _without_reference(each, record) for key, each in part.items()}
+    if fields.get("$ref") != REFERENCE_PREFIX + record:
+        return fields
+    del fields["$ref"]
+    return {"type": "object", "description": f"Another {record}, with the same fields."} | fields
+
+
 def all_records(base: type[Record] = Record) -> Iterator[type[Record]]:
     """Yield the imported subclasses of `base`, at any depth."""
     for record in base.__subclasses__():

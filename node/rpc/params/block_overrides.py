@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from node.rpc.errors import invalid_params
-from node.rpc.params.forms import parse_address, parse_data, parse_options, parse_quantity
+from node.rpc.params.forms import check_fields, parse_address, parse_data, parse_options, parse_quantity
 from shard.views import Big, BlockOverride, big
 
 _NAMES = {"coinbase": "feeRecipient", "random": "prevRandao", "baseFee": "baseFeePerGas", "timestamp": "time"}
@@ -20,7 +20,7 @@ _FIELDS = (
     "difficulty",
     "withdrawals",
 )
-"""All accepted override fields. `difficulty` is ignored, as in geth: it is always 0 under proof of stake."""
+"""All accepted override fields."""
 _WORD_BYTES = 32
 
 
@@ -33,9 +33,10 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
         if other in fields and fields.get(name, fields[other]) != fields[other]:
             raise invalid_params(f"invalid {where}: {other} and {name} name the same field, so give only one")
     given = {_NAMES.get(name, name): field for name, field in fields.items()}
-    for name in given.keys() - set(_FIELDS):
-        raise invalid_params(f"invalid {where}: unknown field {name[:40]}, want one of {', '.join(sorted(_FIELDS))}")
-    if given.get("withdrawals"):  # Shards have none.
+    check_fields(given, _FIELDS, where)
+    if "difficulty" in given and parse_quantity(given["difficulty"], f"{where}, field difficulty"):
+        raise invalid_params(f"invalid {where}, field difficulty: it is always 0 under proof of stake, so override prevRandao instead")
+    if given.get("withdrawals") or ("withdrawals" in given and not is_simulation):  # Shards have none.
         raise invalid_params(f"invalid {where}, field withdrawals: overriding this field is not supported")
     if "beaconRoot" in given and not is_simulation:
         raise invalid_params(f"invalid {where}, field beaconRoot: only eth_simulateV1 can override it")

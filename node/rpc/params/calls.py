@@ -5,7 +5,7 @@ from __future__ import annotations
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ACCESS_LIST_ENTRIES_MAX, AUTHORIZATIONS_MAX, OVERRIDE_BYTES_MAX, OVERRIDE_ENTRIES_MAX
-from node.rpc.params.forms import parse_address, parse_array, parse_data, parse_hash, parse_object, parse_quantity
+from node.rpc.params.forms import check_fields, parse_address, parse_array, parse_data, parse_hash, parse_object, parse_quantity
 from primitives.forks import PRAGUE
 from shard.views import AccessList, AccountOverride, BlockOverride, CallRequest, SignedAuthorization, big, small
 
@@ -18,6 +18,7 @@ def parse_access_list(value: object, where: str) -> AccessList:
         keys = entry.get("storageKeys") if isinstance(entry, dict) else None
         if not isinstance(entry, dict) or not isinstance(keys, list | None):
             raise invalid_params(f"invalid {where}[{i}]: want an object with address and storageKeys")
+        check_fields(entry, ("address", "storageKeys"), f"{where}[{i}]")
         keys = keys or []
         count += 1 + len(keys)
         if count > ACCESS_LIST_ENTRIES_MAX:
@@ -30,15 +31,52 @@ def parse_access_list(value: object, where: str) -> AccessList:
 _CALL_NUMBERS = {"gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64}
 """Numeric fields of a call object, with their bit lengths. As in geth, unused fields such as `type` are not validated."""
 FEE_FIELDS = ("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas")
-_NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
+_BLOB_FIELDS = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
+_CALL_FIELDS = {
+    name.lower(): name for name in (*_CALL_NUMBERS, *_BLOB_FIELDS, "from", "to", "input", "data", "accessList", "authorizationList", "gasLimit")
+}
+"""The fields of a call object, by their spelling in lower case."""
+_MISNAMED = {"calldata": ("input", "data"), "sender": ("from",), "receiver": ("to",), "recipient": ("to",), "amount": ("value",)}
+"""Names that other tools have for fields of a call. Each is harmless only beside the field itself."""
+_MISPLACED = ("stateoverride", "stateoverrides", "overrides", "blockoverrides", "blocktag")
 
 
-def parse_call_object(value: object, where: str) -> dict[str, object]:
-    """Return the fields of a call object. Reject those that a simulated call does not support."""
-    fields = parse_object(value, where, "a call object")
-    for name in _NOT_SIMULATED:
+def respell_call(fields: dict[str, object], where: str) -> dict[str, object]:
+    """Return a call object with the specification's names for its fields, whatever their letter case and underscores.
+
+    Other fields stay, because clients pass on whole transactions and their own settings. Only those that are meant to change the call
+    are rejected.
+    """
+    spelled: dict[str, object] = {}
+    others: dict[str, str] = {}
+    for name, field in fields.items():
+        plain = name.lower().replace("_", "")
+        proper = _CALL_FIELDS.get(plain, name)
+        if field is None:
+            continue
+        if spelled.setdefault(proper, field) != field:
+            raise invalid_params(f"invalid {where}: the field {proper} is given twice with different values, so give only one")
+        if plain in _MISNAMED or plain in _MISPLACED:
+            others[plain] = name[:40]
+    for plain, name in others.items():
+        if plain in _MISPLACED:
+            raise invalid_params(f"invalid {where}: unknown field {name}, because a call's block and overrides are separate arguments")
+        if spelled.keys().isdisjoint(_MISNAMED[plain]):
+            raise invalid_params(f"invalid {where}: unknown field {name}, want {_MISNAMED[plain][0]}")
+    if "gasLimit" in spelled:
+        spelled.setdefault("gas", spelled.pop("gasLimit"))
+    return spelled
+
+
+def parse_call_object(value: object, where: str, *, is_simulation: bool = False) -> dict[str, object]:
+    """Return the fields of a call object that are not null. Reject blobs. Only eth_simulateV1 accepts blob fields that name no blob."""
+    fields = respell_call(parse_object(value, where, "a call object"), where)
+    for name in ("blobVersionedHashes", "blobs"):
         if fields.get(name):
             raise invalid_params(f"invalid {where}, field {name}: blob transactions are not supported")
+    for name in ("blobVersionedHashes", "maxFeePerBlobGas"):
+        if name in fields and not is_simulation:
+            raise RpcError(SERVER, f"invalid {where}, field {name}: blob transactions are not supported, so omit this field")
     return fields
 
 
@@ -48,6 +86,7 @@ def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
     A rendered EIP-1559 transaction also has a `gasPrice`, and clients pass it on. So that field is dropped if it only repeats
     `maxFeePerGas`, or if `type` excludes it. In anvil's dialect, it takes the place of the other fee fields.
     """
+    value = respell_call(value, where)
     given = {name: (value[name], bits) for name, bits in _CALL_NUMBERS.items() if value.get(name) not in (None, "")}
     numbers = {name: parse_quantity(number, f"{where}, field {name}", bits) for name, (number, bits) in given.items()}
     if "gasPrice" in numbers and DIALECT.get() is Dialect.ANVIL:
@@ -174,8 +213,7 @@ def _override(key: str, value: object, where: str, budget: OverrideBudget, is_si
         given.pop("movePrecompileToAddress", None)
     if "movePrecompileToAddress" in given:
         raise invalid_params(f"invalid {where}: movePrecompileToAddress is not supported: use eth_simulateV1 to move a precompile")
-    for name in given.keys() - _OVERRIDE_FIELDS:
-        raise invalid_params(f"invalid {where}: unknown field {name[:40]}, want one of {', '.join(sorted(_OVERRIDE_FIELDS))}")
+    check_fields(given, _OVERRIDE_FIELDS, where)
     if "state" in given and "stateDiff" in given:
         raise invalid_params(f"invalid {where}: both state and stateDiff are given")
     balance = given.get("balance")

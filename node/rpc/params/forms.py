@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from binascii import unhexlify
+from collections.abc import Collection
 from contextvars import ContextVar
 
 from node.rpc.errors import invalid_params
@@ -17,6 +18,8 @@ _QUANTITY = re.compile(r"0x(?:0|[1-9a-fA-F][0-9a-fA-F]*)", re.ASCII)
 _DECIMAL = re.compile(r"\d{1,78}|0x", re.ASCII)
 _HEX = re.compile(r"0x[0-9a-fA-F]*", re.ASCII)
 _SHOWN_CHARACTERS_MAX = 80
+_NAME_CHARACTERS_MAX = 40
+_FILTER_FIELDS = ("address", "blockHash", "fromBlock", "toBlock", "topics")
 
 
 def quantity(value: bytes) -> str:
@@ -55,6 +58,17 @@ def parse_object(value: object, where: str, noun: str = "an object") -> dict[str
 def parse_options(value: object, where: str) -> dict[str, object]:
     """Return the fields of an optional JSON object, without those that are null."""
     return {} if value is None else {name: field for name, field in parse_object(value, where).items() if field is not None}
+
+
+def check_fields(fields: dict[str, object], known: Collection[str], where: str, harmless: Collection[str] = ()) -> None:
+    """Reject a field that is not `known`, because ignoring it could give the result of another request.
+
+    Null fields are accepted, and so are the `harmless` ones, which clients send although they cannot change the result.
+    """
+    for name, field in fields.items():
+        if field is not None and name not in known and name not in harmless:
+            fix = f"want one of {', '.join(sorted(known))}" if known else "want no fields"
+            raise invalid_params(f"invalid {where}: unknown field {name[:_NAME_CHARACTERS_MAX]}, {fix}")
 
 
 def parse_array(value: object, where: str, noun: str = "an array") -> list[object]:
@@ -121,15 +135,15 @@ def parse_hash(value: object, where: str) -> bytes:
 
 
 def parse_slot(value: object, where: str) -> int:
-    """Parse a storage key: hex of at most 32 bytes, padded or not."""
+    """Parse a storage key: hex of at most 32 bytes, padded or not. `0x` is slot 0."""
     value = _as_hex(value)
     if not isinstance(value, str):
         raise invalid_params(f"invalid {where}: want a storage key as a hex string, but got {kind_of(value)}")
-    if not _HEX.fullmatch(value) or value == "0x":
+    if not _HEX.fullmatch(value):
         raise invalid_params(f"invalid {where}: invalid hex in storage key: {_shown(value)}")
     if len(value) > 66:
         raise invalid_params(f"invalid {where}: storage key too long (want at most 32 bytes): {_shown(value)}")
-    return int(value, 16)
+    return int(value[2:] or "0", 16)
 
 
 def parse_bool(value: object, where: str) -> bool:
@@ -155,6 +169,7 @@ def parse_block(value: object, where: str) -> BlockSelector:
     if value is None:
         return "latest"
     if isinstance(value, dict):
+        check_fields(value, ("blockHash", "blockNumber", "requireCanonical"), where)
         by_hash = value.get("blockHash")
         by_number = value.get("blockNumber")
         if (by_hash is None) == (by_number is None):
@@ -171,6 +186,7 @@ def parse_block(value: object, where: str) -> BlockSelector:
 def parse_filter(value: object, where: str) -> LogFilter:
     """Parse a log filter: a block range or block hash, addresses, and topics by position."""
     fields = parse_object(value, where, "a filter object")
+    check_fields(fields, _FILTER_FIELDS, where)
     first = fields.get("fromBlock")
     last = fields.get("toBlock")
     block_hash = fields.get("blockHash")

@@ -16,7 +16,7 @@ from node.rpc.params.calls import (
     parse_numbers,
     parse_overrides,
 )
-from node.rpc.params.forms import data, parse_address, parse_array, parse_bool, parse_object
+from node.rpc.params.forms import check_fields, data, parse_address, parse_array, parse_bool, parse_object
 from primitives.forks import ChainConfig, Fork
 from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
@@ -41,6 +41,8 @@ class SimulationRequest:
 def parse_simulation(value: object, where: str) -> SimulationRequest:
     """Parse the options of an eth_simulateV1 request. The blocks to simulate are left as raw JSON, to be parsed later."""
     fields = parse_object(value, where)
+    names = ("validation", "traceTransfers", "returnFullTransactions")
+    check_fields(fields, ("blockStateCalls", *names), where)
     blocks = fields.get("blockStateCalls")
     if not isinstance(blocks, list) or not all(isinstance(block, dict) for block in blocks):
         raise invalid_params(f"invalid {where}, field blockStateCalls: want an array of objects")
@@ -48,7 +50,6 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
         raise invalid_params("empty input")
     if len(blocks) > SIMULATED_BLOCKS_MAX:
         raise RpcError(OVER_LIMIT, f"too many blocks: the request has {len(blocks)} (max {SIMULATED_BLOCKS_MAX})")
-    names = ("validation", "traceTransfers", "returnFullTransactions")
     return SimulationRequest(tuple(blocks), *(parse_bool(fields.get(name), f"{where}, field {name}") for name in names))
 
 
@@ -61,6 +62,7 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
     budget = OverrideBudget(where)
     for i, given in enumerate(request.blocks):
         at = f"{where}, block {i}"
+        check_fields(given, ("blockOverrides", "stateOverrides", "calls"), at)
         override = parse_block_override(given.get("blockOverrides"), f"{at}, field blockOverrides", is_simulation=True)
         wanted = number + 1 if override.number is None else override.number
         if wanted <= number:
@@ -133,7 +135,7 @@ def _moves(accounts: object, fork: Fork, where: str) -> tuple[tuple[bytes, bytes
 
 
 def _call(value: object, where: str, chain_id: int) -> CallToSimulate:
-    given = parse_call_object(value, where)
+    given = parse_call_object(value, where, is_simulation=True)
     numbers = parse_numbers(given, where)
     if numbers.get("chainId", chain_id) != chain_id:
         raise RpcError(SERVER, f"chainId does not match node's (have={numbers['chainId']}, want={chain_id})")

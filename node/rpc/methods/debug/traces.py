@@ -12,11 +12,17 @@ from node.rpc.errors import NotFound, invalid_params, require_block
 from node.rpc.limits import DEV_TRACE_BYTES_MAX
 from node.rpc.methods.dev.hardhat import is_hardhat_before
 from node.rpc.params.block_overrides import parse_block_override
-from node.rpc.params.forms import parse_bool, parse_hash, parse_number_or_tag, parse_options, parse_quantity
+from node.rpc.params.forms import check_fields, parse_bool, parse_hash, parse_number_or_tag, parse_options, parse_quantity
 from node.rpc.pending import parse_call_at
 from shard.views import TRACE_BYTES_MAX, BlockSelector, StepFormat, TraceConfig
 
 TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer", "noopTracer")
+_OPTIONS = ("tracer", "tracerConfig", "limit", "disableStack", "disableStorage", "enableMemory", "enableReturnData")
+_OPPOSITES = ("disableMemory", "disableReturnData")
+"""Former names of geth's options, which Hardhat and anvil still take."""
+_TRACER_OPTIONS = ("onlyTopCall", "withLog", "diffMode", "disableCode", "disableStorage", "ignoredOpcodes")
+_HARMLESS = ("timeout", "reexec", "debug", "fullStorage", "stepsTracing", "stackTopItemsSize")
+"""Options that clients send, and that tell a node how to work rather than what to report. Remix sends `fullStorage`, which no node reads."""
 _STEPS_MAX = 2**53
 OPCODES_MAX = 256
 _HARDHAT_LIKE_ANVIL = (3, 1, 11)
@@ -30,14 +36,18 @@ def _step_format(context: Context) -> StepFormat:
     return "hardhat2" if is_hardhat_before(_HARDHAT_LIKE_ANVIL) else "anvil"
 
 
-def parse_config(context: Context, value: object, where: str) -> TraceConfig:
-    """Parse a geth trace configuration. Unknown fields are ignored, as in geth."""
+def parse_config(context: Context, value: object, where: str, further: tuple[str, ...] = ()) -> TraceConfig:
+    """Parse a geth trace configuration. Reject unknown fields, except the `further` ones that the caller reads."""
     options = parse_options(value, where)
+    if "txIndex" in options:
+        raise invalid_params(f"invalid {where}, field txIndex: not supported, so trace on a block's final state, with stateOverrides")
+    check_fields(options, (*_OPTIONS, *_OPPOSITES, *further), where, _HARMLESS)
     tracer = "" if options.get("tracer") is None else options["tracer"]
     if not isinstance(tracer, str) or tracer not in ("", *TRACERS):
         javascript_hint = "; JavaScript tracers are not supported, but bundlers can use erc7562Tracer" if "{" in str(tracer) else ""
         raise invalid_params(f"invalid {where}, field tracer: want one of {', '.join(TRACERS)}, or omit it to log opcodes{javascript_hint}")
     inner = parse_options(options.get("tracerConfig"), f"{where}, field tracerConfig")
+    check_fields(inner, _TRACER_OPTIONS if tracer else (), f"{where}, field tracerConfig", _HARMLESS)
     limit = options.get("limit") or 0
     if not isinstance(limit, int) or isinstance(limit, bool) or not 0 <= limit < _STEPS_MAX:
         raise invalid_params(f"invalid {where}, field limit: want the maximum number of opcodes to log, as an integer")
@@ -47,13 +57,12 @@ def parse_config(context: Context, value: object, where: str) -> TraceConfig:
 
     step_format = _step_format(context)
 
-    def is_enabled(field: str, *, reads_opposite: bool, default: bool = False) -> bool:
-        """Return the option `enable<field>`. If it is missing, some nodes read its opposite, `disable<field>`."""
-        if reads_opposite and options.get(f"enable{field}") is None:
+    def is_enabled(field: str, *, default: bool = False) -> bool:
+        """Return the option `enable<field>`. If it is missing, read its opposite, `disable<field>`."""
+        if options.get(f"enable{field}") is None:
             return default if options.get(f"disable{field}") is None else not flag(options, f"disable{field}")
         return flag(options, f"enable{field}")
 
-    is_hardhat_2 = step_format == "hardhat2"
     return TraceConfig(
         tracer=str(tracer),
         only_top_call=flag(inner, "onlyTopCall"),
@@ -62,8 +71,8 @@ def parse_config(context: Context, value: object, where: str) -> TraceConfig:
         disable_code=flag(inner, "disableCode"),
         disable_storage=flag(inner if tracer else options, "disableStorage"),
         disable_stack=flag(options, "disableStack"),
-        enable_memory=is_enabled("Memory", reads_opposite=is_hardhat_2 or DIALECT.get() is Dialect.ANVIL, default=is_hardhat_2),
-        enable_return_data=is_enabled("ReturnData", reads_opposite=step_format == "anvil"),
+        enable_memory=is_enabled("Memory", default=step_format == "hardhat2"),
+        enable_return_data=is_enabled("ReturnData"),
         limit=limit,
         ignored_opcodes=_opcodes(inner.get("ignoredOpcodes"), f"{where}, field ignoredOpcodes"),
         step_format=step_format,
@@ -93,7 +102,7 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 @shard_method("debug_traceCall(call, block?, config?) -> object", cost=Cost.QUEUED)
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """Trace of a simulated call."""
-    config = parse_config(context, arguments[2], "argument 2")
+    config = parse_config(context, arguments[2], "argument 2", ("stateOverrides", "blockOverrides"))
     options = parse_options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
     selector, request, next_block = await parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)

@@ -9,7 +9,7 @@ from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import INDEX_BITS
 from node.rpc.params.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_block, read_outline
-from node.rpc.render import Json, render_block, render_logs, render_outline
+from node.rpc.render import Json, render_block, render_header, render_logs, render_outline
 from primitives.evm.opcodes import Op
 from primitives.headers import ShardHeader
 from shard.views import BlockOutline, BlockView
@@ -51,6 +51,22 @@ async def get_block_by_hash(context: Context, arguments: list[object]) -> object
     if arguments[1] is True:
         return await _whole(context, await context.shard().request(Block(parse_hash(arguments[0], "argument 0"))))
     return _with_hashes(context, await _by_hash(context, arguments[0]), arguments[1])
+
+
+@shard_method("eth_getHeaderByNumber(numberOrTag) -> object|null")
+async def get_header_by_number(context: Context, arguments: list[object]) -> object:
+    """Header of a block; null for `pending`."""
+    return None if arguments[0] == "pending" else _header(await read_outline(context, arguments[0]))
+
+
+@shard_method("eth_getHeaderByHash(hash) -> object|null")
+async def get_header_by_hash(context: Context, arguments: list[object]) -> object:
+    """Header of a block."""
+    return _header(await _by_hash(context, arguments[0]))
+
+
+def _header(outline: BlockOutline | None) -> Json | None:
+    return None if outline is None else render_header(outline.hash, ShardHeader.decode(outline.header))
 
 
 async def _by_hash(context: Context, argument: object) -> BlockOutline | None:

@@ -6,6 +6,7 @@ from node.executors.requests.calls import PendingAccounts, PendingStorage, Proof
 from node.executors.requests.reads import Account, Header, Storage
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, shard_method
+from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import RpcError, header_not_found, invalid_params, require_block
 from node.rpc.history import first_block
 from node.rpc.limits import PROOF_SLOTS_MAX, STORAGE_VALUES_MAX
@@ -13,9 +14,10 @@ from node.rpc.params.forms import data, parse_address, parse_array, parse_block,
 from node.rpc.pending import is_pending, next_block_to_read, read_code
 from node.rpc.replays import replay_fields
 from primitives.errors import Busy, InvalidControl
-from primitives.headers import ShardHeader
+from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT, ShardHeader
+from primitives.types import ZERO_ROOT
 from shard.results import NEEDS_REBUILD
-from shard.views import BlockSelector, NextBlock, big
+from shard.views import BlockSelector, NextBlock, big, small
 
 _WORD_CHARACTERS = 66
 
@@ -186,7 +188,8 @@ def _keys(value: object, where: str) -> list[tuple[str, int]]:
     for i, item in enumerate(items):
         slot = parse_slot(item, f"{where}[{i}]")
         # As in geth, a 32-byte key is echoed in full and a shorter one as a quantity.
-        keys.append((str(item).lower() if len(str(item)) == _WORD_CHARACTERS else hex(slot), slot))
+        is_whole = len(str(item)) >= _WORD_CHARACTERS - 1  # An odd number of digits is padded to whole bytes.
+        keys.append((f"0x{slot:064x}" if is_whole and str(item).startswith("0x") else hex(slot), slot))
     return keys
 
 
@@ -197,13 +200,15 @@ async def get_proof(context: Context, arguments: list[object]) -> object:
     keys = _keys(arguments[1], "argument 1")
     selector = parse_block(arguments[2], "argument 2")
     proof = require_block(await context.execute(Proof(selector, address, tuple(big(slot) for _, slot in keys))))
+    is_missing = (proof.nonce, small(proof.balance), proof.code_hash, proof.storage_root) == (0, 0, EMPTY_CODE_HASH, EMPTY_TRIE_ROOT)
+    has_zero_hashes = is_missing and DIALECT.get() is not Dialect.ANVIL
     return {
         "address": data(address),
         "accountProof": [data(node) for node in proof.nodes],
         "balance": quantity(proof.balance),
-        "codeHash": data(proof.code_hash),
+        "codeHash": data(ZERO_ROOT if has_zero_hashes else proof.code_hash),
         "nonce": hex(proof.nonce),
-        "storageHash": data(proof.storage_root),
+        "storageHash": data(ZERO_ROOT if has_zero_hashes else proof.storage_root),
         "storageProof": [
             {"key": key, "value": quantity(slot.word), "proof": [data(node) for node in slot.nodes]}
             for (key, _), slot in zip(keys, proof.slots, strict=True)

@@ -204,6 +204,8 @@ PARAMETERS: dict[str, list[Schema]] = {
     "eth_getBlockByHash": [HASH, FLAG],
     "eth_getBlockByNumber": [HEIGHT, FLAG],
     "eth_getBlockReceipts": [BLOCK],
+    "eth_getHeaderByHash": [HASH],
+    "eth_getHeaderByNumber": [HEIGHT],
     "eth_getBlockTransactionCountByHash": [HASH],
     "eth_getBlockTransactionCountByNumber": [HEIGHT],
     "eth_getCode": [ADDRESS, BLOCK],
