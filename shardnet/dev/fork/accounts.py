@@ -12,10 +12,13 @@ from primitives.errors import InvalidQuery, QueryReason
 from shardnet.dev.fork import searches
 from shardnet.dev.fork.causes import UNSUPPORTED, ProviderFailed
 from shardnet.dev.fork.forwarding import forward
+from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
+from primitives.types import ZERO_ROOT
 from shardnet.dev.fork.history import Asked, Route, state_at
 
 _HASH_BY_NONCE = "ots_getTransactionBySenderAndNonce"
 _INFO = {"balance": "eth_getBalance", "nonce": "eth_getTransactionCount", "code": "eth_getCode"}
+_EMPTY_HASHES = {"storageRoot": data(EMPTY_TRIE_ROOT), "codeHash": data(EMPTY_CODE_HASH)}
 _IN_PROOF = {"nonce": "nonce", "balance": "balance", "storageRoot": "storageHash", "codeHash": "codeHash"}
 
 
@@ -30,7 +33,9 @@ async def _account(asked: Asked) -> object:
     if asked.name == "eth_getAccountInfo":
         return {field: await state_at(replace(asked, name=method), 1, height, [address, selector]) for field, method in _INFO.items()}
     proof = await state_at(replace(asked, name="eth_getProof"), 2, height, [address, [], selector])
-    return {field: proof[source] for field, source in _IN_PROOF.items()}
+    account = {field: proof[source] for field, source in _IN_PROOF.items()}
+    # The proof of a missing account has zeros for both hashes.
+    return account | _EMPTY_HASHES if account["codeHash"] == data(ZERO_ROOT) else account
 
 
 async def _by_nonce(asked: Asked) -> object:

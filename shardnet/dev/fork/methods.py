@@ -12,13 +12,16 @@ from node.rpc.context import IS_FROM_WEBSITE, USER_AGENT, Context, Method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.history import outcome_of
-from node.rpc.params.forms import data, parse_quantity
+from node.rpc.params.forms import check_fields, data, parse_quantity
 from primitives.errors import InvalidConfig, OriginFailed
 from shardnet.dev.fork import accounts, fees, history, searches
 from shardnet.dev.fork.forks import Forks, Opened
 from shardnet.dev.fork.history import Asked, Route
 from shardnet.dev.fork.pin import NUMBER_MAX, find_pin
 from shardnet.dev.fork.provider import OWN_AGENT, Provider
+
+_HARMLESS_IN_FORKING = ("enabled", "httpHeaders", "ignoreUnknownTxType")
+"""Hardhat's other settings of a fork. They choose neither the chain nor the block."""
 
 
 async def _metadata(asked: Asked) -> object:
@@ -116,6 +119,7 @@ class ForkMethods:
         forking = arguments[0].get("forking") if isinstance(arguments[0], dict) else None
         if not isinstance(forking, dict | None):
             raise invalid_params("invalid argument 0, field forking: want an object with jsonRpcUrl and blockNumber")
+        check_fields(forking or {}, ("jsonRpcUrl", "blockNumber"), "argument 0, field forking", _HARMLESS_IN_FORKING)
         # When it wants no other fork, viem sends no URL and a null block.
         url = (forking or {}).get("jsonRpcUrl")
         number = (forking or {}).get("blockNumber")

@@ -5,11 +5,12 @@ from __future__ import annotations
 from node.rpc.context import Context
 from node.rpc.declarations import Forwarding, network_method, shard_method
 from node.rpc.errors import METHOD_NOT_FOUND, SERVER, RpcError, invalid_params
-from node.rpc.params.forms import parse_address, parse_bool, parse_filter, parse_hash, parse_quantity
+from node.rpc.params.forms import check_fields, parse_address, parse_bool, parse_filter, parse_hash, parse_options, parse_quantity
 from node.rpc.subscriptions.cross_shard import ReceiptFilter
 from node.rpc.subscriptions.filters import count_choices
 from node.rpc.subscriptions.session import Notifier
 from shard.executor.store.index import LogMatcher
+from shard.views import LogFilter
 
 SHARD_BITS = 32
 
@@ -27,14 +28,15 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
     name = arguments[0]
     options = arguments[1]
     stream = context.hub.streams[context.chain]
-    await stream.source.latest()  # fails early if no node serves the shard
+    latest = await stream.source.latest()  # fails early if no node serves the shard
+    if name in ("newHeads", "syncing"):
+        check_fields(parse_options(options or None, "argument 1"), (), "argument 1")
     match name:
         case "newHeads":
             return notifier.subscribe(stream.heads, "eth_subscription", None)
         case "logs":
             log_filter = parse_filter({} if options is None else options, "argument 1")
-            if log_filter.block_hash is not None:
-                raise invalid_params("invalid argument 1, field blockHash: not supported, because subscriptions cover only future blocks")
+            _check_range(log_filter, latest)
             return notifier.subscribe(stream.logs, "eth_subscription", LogMatcher(log_filter), count_choices(log_filter))
         case "newPendingTransactions":
             topic = stream.pooled_whole if parse_bool(options, "argument 1") else stream.pooled_hashes
@@ -48,6 +50,19 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
             raise _no_such(name, "eth")
 
 
+def _check_range(log_filter: LogFilter, latest: int) -> None:
+    """Reject a filter that leaves out future blocks. A past `fromBlock` is accepted, because go-ethereum's client always sends one."""
+    first = log_filter.first
+    is_limiting = {
+        "blockHash": log_filter.block_hash is not None,
+        "fromBlock": isinstance(first, int) and first > latest + 1,
+        "toBlock": log_filter.last != "latest",
+    }
+    for name, limits in is_limiting.items():
+        if limits:
+            raise invalid_params(f"invalid argument 1, field {name}: not supported, because subscriptions cover all future blocks")
+
+
 @network_method("shard_subscribe(topic, options?) -> string")
 async def shard_subscribe(context: Context, arguments: list[object]) -> str:
     """Id of a subscription to finalized shard blocks or cross-shard messages (WebSocket)."""
@@ -59,8 +74,10 @@ async def shard_subscribe(context: Context, arguments: list[object]) -> str:
         raise invalid_params("invalid argument 1: want a filter object")
     match name:
         case "finalized":
+            check_fields(options, ("shard",), "argument 1")
             return notifier.subscribe(cross_shard.finalized, "shard_subscription", _shard(context, options, "shard"))
         case "receipts":
+            check_fields(options, ("source", "destination", "sender", "id"), "argument 1")
             sender = options.get("sender")
             id = options.get("id")
             return notifier.subscribe(
