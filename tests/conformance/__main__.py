@@ -1,7 +1,4 @@
-"""Run all suites or the named ones, and print the counts: `python -m tests.conformance [suite ...]`.
-
-`python -m tests.conformance --amsterdam FOLDER` runs the public state tests of Amsterdam in a folder instead, on both engines.
-"""
+"""Run all suites or the named ones, and print the counts: `python -m tests.conformance [suite ...]`."""
 
 from __future__ import annotations
 
@@ -10,7 +7,6 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from pathlib import Path
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
 
@@ -18,19 +14,11 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 
 from tests.conformance.cases import EXPECTS_VECTORS, NO_VECTORS, Case, judge, load_exclusions
-from tests.conformance.state import amsterdam_cases
 from tests.conformance.suites import SUITES, MissingSuite, cases_of
-from tests.shard.engine.state_tests import run, run_fast
 
 
 def main(wanted: list[str]) -> int:
-    """Return the exit code: 1 if a case fails or an excluded one passes, 2 if a suite or folder is unknown, missing or empty."""
-    if wanted[:1] == ["--amsterdam"]:
-        if len(wanted) != 2 or next(amsterdam_cases(Path(wanted[1]), run), None) is None:
-            print("--amsterdam needs one folder with state tests of Amsterdam, such as state_tests/for_amsterdam", file=sys.stderr)
-            return 2
-        folder = Path(wanted[1])
-        return _run({"eest_state_amsterdam": amsterdam_cases(folder, run), "eest_state_amsterdam_fast": amsterdam_cases(folder, run_fast)})
+    """Return the exit code: 1 if a case fails or an excluded one passes, 2 if a suite is unknown, missing or empty."""
     unknown = [suite for suite in wanted if suite not in SUITES]
     if unknown:
         print(f"no such suite: {', '.join(unknown)}; there are {', '.join(SUITES)}", file=sys.stderr)

@@ -58,8 +58,9 @@ class Outcome:
 
 
 def load_exclusions() -> list[Exclusion]:
-    """Read exclusions.toml."""
-    return [Exclusion(**entry) for entry in tomllib.loads(EXCLUSIONS.read_text()).get("exclusion", [])]
+    """Read exclusions.toml. Return one exclusion for each suite and each name of an entry."""
+    entries = tomllib.loads(EXCLUSIONS.read_text())["exclusion"]
+    return [Exclusion(suite, cases, entry["reason"]) for entry in entries for suite in entry["suites"] for cases in entry["cases"]]
 
 
 def _trouble(case: Case) -> str:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
-from functools import partial
-from pathlib import Path
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache, partial
 from typing import Any
 
+from tests.conformance.archives import read_archive
 from tests.conformance.cases import VECTORS, Case
 from tests.shard.engine.state_tests import Result, data, kind_of, run, run_fast
 
@@ -59,23 +59,26 @@ def fast_cases(fork: str) -> list[Case]:
     return _cases(fork, run_fast)
 
 
-def amsterdam_cases(folder: Path, execute: Callable[[dict[str, Any], dict[str, Any]], Result]) -> Iterator[Case]:
-    """Yield the Amsterdam state tests in a folder and its subfolders, except those with a blob transaction. Read one file at a time."""
-    for path in sorted(folder.rglob("*.json")):
-        for name, test in json.loads(path.read_text()).items():
-            posts = test.get("post", {}).get("Amsterdam", ()) if isinstance(test, dict) else ()
-            for i, post in enumerate(posts):
-                if kind_of(post) != BLOB_TRANSACTION:
-                    yield Case(f"{path.stem}/{name}#{i}", partial(_check, execute, test, post))
-
-
 def _cases(fork: str, execute: Callable[[dict[str, Any], dict[str, Any]], Result]) -> list[Case]:
     return [Case(name, partial(_check, execute, test, post)) for name, test, post in posts_of(fork)]
 
 
+@cache
+def _amsterdam_files() -> list[tuple[str, dict[str, Any]]]:
+    """Return the tests of each file in Amsterdam's archive, with the name of the file's EIP and topic."""
+    files = sorted(read_archive("amsterdam"))
+    return [(f"{path.parts[0].partition('_')[0]}/{path.stem}", json.loads(text)) for path, text in files if path.suffix == ".json"]
+
+
+def _files(fork: str) -> Iterable[tuple[str, dict[str, Any]]]:
+    if fork == "Amsterdam":
+        return _amsterdam_files()
+    return ((path.stem, json.loads(path.read_text())) for path in sorted((VECTORS / FOLDERS[fork]).rglob("*.json")))
+
+
 def posts_of(fork: str) -> Iterator[tuple[str, dict[str, Any], dict[str, Any]]]:
     """Yield each post-state of a fork as (name of the case, test, post-state). Upstream files also have those of other forks."""
-    for path in sorted((VECTORS / FOLDERS[fork]).rglob("*.json")):
-        for name, test in json.loads(path.read_text()).items():
+    for file, tests in _files(fork):
+        for name, test in tests.items():
             for i, post in enumerate(test["post"].get(fork, ())):
-                yield f"{path.stem}/{name}#{i}" if i else f"{path.stem}/{name}", test, post
+                yield f"{file}/{name}#{i}" if i else f"{file}/{name}", test, post

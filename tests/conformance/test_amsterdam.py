@@ -1,29 +1,18 @@
-"""The runner for a folder of Amsterdam's public state tests."""
+"""Amsterdam's state tests that are excluded for the size of their transaction fail for no other reason."""
 
-import json
+import pytest
 
-from tests.conformance.cases import judge
-from tests.conformance.state import amsterdam_cases
-from tests.shard.engine.amsterdam.support import SET, block
-from tests.shard.engine.state_tests import run
-
-
-def filled(fork):
-    """Return a state test that sets a storage slot, with our own result under `fork`."""
-    case = block(SET)
-    post = {"txbytes": f"0x{case.transactions[0][0].hex()}"}
-    test = {"pre": case.pre, "env": case.env, "config": {"chainid": "0x1"}, "post": {fork: [post]}}
-    result = run(test, post)
-    post.update(hash=f"0x{result.state_root.hex()}", logs=f"0x{result.logs_hash.hex()}")
-    return test
+from shard.transactions import decoding
+from tests.conformance.cases import judge, load_exclusions
+from tests.conformance.suites import cases_of
+from tests.needs import NEEDS_VECTORS
 
 
-def test_state_tests_in_a_folder_run_under_amsterdam(tmp_path):
-    osaka = filled("Osaka")
-    relabelled = {**osaka, "post": {"Amsterdam": osaka["post"]["Osaka"]}}
-    refilled = filled("Amsterdam")
-    (tmp_path / "inner").mkdir()
-    (tmp_path / "inner" / "slot.json").write_text(json.dumps({"osaka": osaka, "relabelled": relabelled, "refilled": refilled}))
-    (tmp_path / "index.json").write_text('{"test_count": 3}')
-    outcome = judge("amsterdam", amsterdam_cases(tmp_path, run), [])
-    assert (outcome.passed, list(outcome.failed)) == (1, ["slot/relabelled#0"])
+@NEEDS_VECTORS
+@pytest.mark.parametrize("suite", ["eest_state_amsterdam", "eest_state_amsterdam_fast"])
+def test_oversized_transactions_pass_without_the_size_limit(suite, monkeypatch):
+    monkeypatch.setattr(decoding, "TRANSACTION_BYTES_MAX", 2**21)
+    exclusions = [exclusion for exclusion in load_exclusions() if "128 KiB" in exclusion.reason]
+    oversized = [case for case in cases_of(suite) if any(exclusion.covers(suite, case.name) for exclusion in exclusions)]
+    outcome = judge(suite, oversized, [])
+    assert (outcome.passed, outcome.failed) == (25, {})

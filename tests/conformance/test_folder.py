@@ -29,7 +29,9 @@ def test_vectors_are_expected_if_their_folder_is_named_or_beside_the_clone(tmp_p
 
 @pytest.mark.long
 def test_every_suite_fails_in_an_empty_folder(tmp_path):
+    empty = tmp_path / "vectors"
+    empty.mkdir()
     command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--tb=line", "tests/conformance/test_suites.py", "-k", "missing"]
-    done = subprocess.run(command, cwd=ROOT, env=os.environ | {"TEST_VECTORS": str(tmp_path)}, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, cwd=ROOT, env=os.environ | {"TEST_VECTORS": str(empty)}, capture_output=True, text=True, check=False)
     assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout
     assert not [suite for suite in SUITES if f"{suite} has no vectors" not in done.stdout]

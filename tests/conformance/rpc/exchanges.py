@@ -1,12 +1,13 @@
 """Replays the specification's requests. `cases` returns one case per file.
 
-A response must equal the one in the file. It only has to fit the method's result schema if it depends on the chain's head, which differs
-here (answers.toml), or if the specification says so. Errors are compared by code, not by message.
+A response must equal the one in the file. It only has to fit the method's result schema if it shows a part of Ethereum that a shard lacks
+(answers.toml), or if the specification says so. Errors are compared by code, not by message.
 """
 
 from __future__ import annotations
 
 import json
+import re
 import tomllib
 from dataclasses import dataclass
 from functools import cache, partial
@@ -15,6 +16,7 @@ from typing import Any
 from unittest.mock import patch
 
 from primitives.headers import ShardHeader
+from shard.executor.executor import ShardExecutor
 from tests.conformance.archives import specification_files
 from tests.conformance.cases import Case
 from tests.conformance.rpc.chain import build
@@ -25,6 +27,7 @@ from tests.node.clocks import run_on_stopped_clock
 Json = dict[str, Any]
 ANSWERS = Path(__file__).parent / "answers.toml"
 TRACING = "debug_trace"
+_VALIDATED = re.compile(r'openrpc.validate\("(#/components/schemas/\w+)"')
 REVERTED = "execution reverted"
 
 
@@ -37,6 +40,8 @@ class File:
     """Requests, and answers expected."""
     by_schema: bool
     """The specification itself asks for the form only."""
+    schema: str | None
+    """The name of the schema that a trace must fit, from the file's script. The schema of a tracing method accepts any value."""
 
 
 @cache
@@ -48,9 +53,10 @@ def files() -> tuple[File, ...]:
         asked = [json.loads(line[3:]) for line in lines if line.startswith(">> ")]
         answered = [json.loads(line[3:]) for line in lines if line.startswith("<< ")]
         exchanges = tuple(zip(asked, answered, strict=True))
-        # The schema of a trace accepts any value, so traces are always compared.
-        is_form_only = not path.parent.name.startswith(TRACING) and any(line.startswith("// speconly") for line in lines)
-        found.append(File(f"{path.parent.name}/{path.stem}", exchanges, is_form_only))
+        # Some files that are marked `speconly` end in a script that compares all but the texts of errors.
+        is_form_only = any(line.startswith("// speconly") for line in lines) and "function diff(" not in text
+        schema = _VALIDATED.search(text)
+        found.append(File(f"{path.parent.name}/{path.stem}", exchanges, is_form_only, schema[1] if schema else None))
     return tuple(found)
 
 
@@ -72,7 +78,10 @@ def answers() -> dict[str, list[Json]]:
             for file in files():
                 given[file.name] = [(await client.post(request)).json for request, _ in file.exchanges]
 
-    with patch.object(ShardHeader, "chain_hash", lambda header: chain.hashes.get(header.encode()) or own_hash(header)):
+    with (
+        patch.object(ShardHeader, "chain_hash", lambda header: chain.hashes.get(header.encode()) or own_hash(header)),
+        patch.object(ShardExecutor, "supply_after", return_value=None),  # Ethereum's blocks do not record a supply.
+    ):
         run_on_stopped_clock(ask)
     return given
 
@@ -115,6 +124,12 @@ def _first_difference(have: Any, want: Any, where: str = "$") -> str:
     return f"{where}: {str(have)[:200]}, not {str(want)[:200]}"
 
 
+def _schema(file: File, method: str) -> Json:
+    if file.schema is None:
+        return results()[method]
+    return {"type": "array", "items": {"$ref": file.schema}} if method.startswith("debug_traceBlock") else {"$ref": file.schema}
+
+
 def _check(file: File) -> None:
     differences = _differences(file)
     if file.name not in by_schema() and not file.by_schema:
@@ -126,7 +141,7 @@ def _check(file: File) -> None:
             assert answer["error"]["code"] == expected["error"]["code"], answer["error"]
         else:
             assert "result" in answer, answer
-            found = problems(answer["result"], results()[request["method"]])
+            found = problems(answer["result"], _schema(file, request["method"]))
             assert not found, found[:3]
             if request["method"] == "eth_simulateV1" and not by_schema()[file.name].get("environment"):
                 _check_calls(answer["result"], expected["result"])
