@@ -38,7 +38,7 @@ class Fork:
     delivery_prices: Prices
     """The prices of calls from other shards, callbacks and system calls."""
     is_provisional: bool
-    """True until the fork has passed Ethereum's public test vectors."""
+    """True while only a part of Ethereum's test vectors for the fork has been run (docs/reference/protocol/amsterdam.md#how-it-is-tested)."""
 
     @property
     def title(self) -> str:

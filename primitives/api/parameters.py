@@ -23,7 +23,7 @@ class BlockVersion(Record):
     hardfork: str
     """The name of the hard fork, such as `osaka`."""
     provisional: bool
-    """Whether shardnet's implementation of the hard fork has yet to pass Ethereum's public test vectors."""
+    """Whether shardnet's implementation of the hard fork has been checked against only a part of Ethereum's test vectors."""
 
 
 class MessageLimits(Record):

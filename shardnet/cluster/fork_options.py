@@ -20,7 +20,8 @@ SCHEDULE_OPTIONS = ("hardfork", *DELAY_OPTIONS.values())
 FORK_OPTIONS = ("rules", "messages_per_block", *SCHEDULE_OPTIONS, "transaction_gas_cap")
 """The fields of `Options` that select the rules version, its limit on messages, and the hard fork. An upgrade can change them."""
 FORK_NAMES = tuple(fork.name for fork in FORKS)
-HARDFORK_HELP = " ".join(["Ethereum fork of the shards.", *(f"{fork.title} is provisional." for fork in FORKS if fork.is_provisional)])
+AMSTERDAM_TESTS = "Amsterdam is checked against the official state tests of 11 EIPs, but not against the tests of blocks."
+HARDFORK_HELP = f"Ethereum fork of the shards. {AMSTERDAM_TESTS}"
 RULES_MIN = 2
 """The oldest rules version with which a new network can be created."""
 FORK_AFTER_SECONDS_MAX = 10**9
@@ -192,8 +193,8 @@ def describe_forks(genesis_file: Path, now: float, upgrade: Upgrade | None = Non
 
 
 def fork_title(fork: Fork) -> str:
-    """Return a hard fork's name for use in a sentence, such as `Amsterdam (provisional)`."""
-    return fork.title + (" (provisional)" if fork.is_provisional else "")
+    """Return a hard fork's name for use in a sentence, such as `Amsterdam (partly tested)`."""
+    return fork.title + (" (partly tested)" if fork.is_provisional else "")
 
 
 def _genesis_schedule(genesis: Any) -> Schedule:

@@ -55,7 +55,7 @@ def test_four_nodes_adopt_amsterdam_under_load_and_lose_no_message(tmp_path):
             done = succeed(cluster, "upgrade", "--hardfork", "amsterdam", "--json")
             assert [line["step"] for line in lines_of(done)] == ["checked", "accepted", "adopted", "crosslinked", "crosslinked", "upgraded"]
             assert "no way back" in done.stderr
-            assert "provisional" in done.stderr
+            assert "partly tested" in done.stderr
             succeed(cluster, "token", "send", token, "--from", "2", "--to", "3", "--amount", "5", "--to-shard", "1")
             wait_for_new_messages(cluster, 0, 0)
         cluster.audit()
@@ -101,7 +101,7 @@ def test_two_thirds_of_the_weight_change_nothing_and_an_acceptance_survives_a_re
         assert [versions(cluster, node) for node in range(3)] == [(1, AMSTERDAM), (1, AMSTERDAM), (1, 0)]
         require_no_protocol_penalty(cluster)
         status = cluster.command("status").stdout  # The refused proposals may count as a stall.
-        assert f"node 1  runs rules {NEWEST}, osaka; has accepted rules {NEWEST}, amsterdam (provisional)" in status
+        assert f"node 1  runs rules {NEWEST}, osaka; has accepted rules {NEWEST}, amsterdam (partly tested)" in status
 
         assert upgrade_at(cluster, 1, "--withdraw").returncode == 0
         cluster.kill(0, 1)

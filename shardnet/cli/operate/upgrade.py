@@ -22,6 +22,7 @@ from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 from shardnet.cluster.upgrading.consequences import amsterdam_warnings, describe_new_rules
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
+from shardnet.cluster.fork_options import AMSTERDAM_TESTS
 from shardnet.cluster.upgrading.versions import Version
 
 _WITH_STATE_GAS = [fork.name for fork in FORKS if fork.prices.has_state_gas]
@@ -37,7 +38,7 @@ def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[s
     "--hardfork",
     type=click.Choice([fork.name for fork in FORKS]),
     show_default="the active one",
-    help="Ethereum fork. " + " ".join(f"{fork.name} is provisional." for fork in FORKS if fork.is_provisional),
+    help=f"Ethereum fork. {AMSTERDAM_TESTS}",
 )
 @click.option("--force", is_flag=True, help="Leave behind the nodes that cannot follow, if every chain keeps its quorum without them.")
 @click.option("--accept-only", is_flag=True, help="Accept at these nodes and exit, if others run elsewhere. Those are not checked.")
@@ -106,7 +107,7 @@ def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool
             yield Step(ADVICE, f"change: {sentence}", {})
     yield from _warnings(left_behind)
     if version.is_provisional:
-        yield Step(ADVICE, f"warning: {version.hardfork} is provisional: a correction of it would need another upgrade", {})
+        yield Step(ADVICE, f"warning: {version.hardfork} is partly tested: a correction of it would need another upgrade", {})
     if version.hardfork in _WITH_STATE_GAS and active.hardfork not in _WITH_STATE_GAS:
         yield from _warnings(amsterdam_warnings(network.limits()))
     if network.is_dev:

@@ -55,12 +55,12 @@ def test_rules_and_hardfork_options_reach_the_genesis_file(tmp_path, options, ve
         ("--hardfork prague", ""),
         ("--osaka-after 10", ""),
         ("--osaka-after 60", "The shards run Prague, and change to Osaka in 40 s"),
-        ("--osaka-after 10 --amsterdam-after 60", "The shards run Osaka, and change to Amsterdam (provisional) in 40 s"),
+        ("--osaka-after 10 --amsterdam-after 60", "The shards run Osaka, and change to Amsterdam (partly tested) in 40 s"),
         (
             "--osaka-after 30 --amsterdam-after 60",
-            "The shards run Prague, and change to Osaka in 10 s and to Amsterdam (provisional) in 40 s",
+            "The shards run Prague, and change to Osaka in 10 s and to Amsterdam (partly tested) in 40 s",
         ),
-        ("--hardfork amsterdam", "The shards run Amsterdam (provisional)"),
+        ("--hardfork amsterdam", "The shards run Amsterdam (partly tested)"),
     ],
 )
 def test_start_names_coming_and_provisional_forks(tmp_path, options, said):
@@ -144,7 +144,7 @@ def test_upgraded_network_resumes_with_its_first_or_its_present_options(tmp_path
 def test_start_names_an_adopted_fork_instead_of_its_schedule(tmp_path):
     genesis = created(tmp_path, "--osaka-after 60 --amsterdam-after 90")
     said = [describe_forks(Layout(tmp_path).genesis, genesis.timestamp, UPGRADES[version]) for version in (31, 32)]
-    assert said == ["The shards run Osaka, and change to Amsterdam (provisional) in 90 s", "The shards run Amsterdam (provisional)"]
+    assert said == ["The shards run Osaka, and change to Amsterdam (partly tested) in 90 s", "The shards run Amsterdam (provisional)"]
 
 
 def test_network_without_stored_fork_options_keeps_its_rules(tmp_path):

@@ -348,7 +348,7 @@ def test_dev_adopts_a_hard_fork_at_once_until_a_revert(automine, capsys):
         assert all(dev("eth_call", SLOTNUM, "latest", shard=shard) for shard in (0, 1))
         assert pending is None or dev.balance(RECEIVER) == 0
         assert run("status", "--rpc", dev.url) == 0
-        assert f"runs rules {NEWEST}, amsterdam (provisional)" in capsys.readouterr().out
+        assert f"runs rules {NEWEST}, amsterdam (partly tested)" in capsys.readouterr().out
         assert dev("evm_revert", snapshot)
         dev("evm_mine")
         assert dev("beacon_getParameters")["activeVersion"]["hardfork"] == "osaka"
