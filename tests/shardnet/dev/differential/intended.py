@@ -449,7 +449,7 @@ INTENDED = [
     Intended(
         "traces",
         "The outermost frame of `callTracer` has its transaction's gas, and an unknown transaction has no trace. "
-        "An opcode that halts has geth's `gasCost` and error text. Other clients of `shardnet dev` get geth's struct logs.",
+        "An opcode that halts has its own `gasCost` and geth's error text. Other clients of `shardnet dev` get geth's struct logs.",
         "Traces follow geth.",
         "A variant of the tracer for each peer. Programs that read geth's traces from `shardnet-anvil` would get other numbers.",
         _is_geth_trace,
