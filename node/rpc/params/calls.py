@@ -33,7 +33,8 @@ _CALL_NUMBERS = {"gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFe
 FEE_FIELDS = ("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas")
 _BLOB_FIELDS = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
 _CALL_FIELDS = {
-    name.lower(): name for name in (*_CALL_NUMBERS, *_BLOB_FIELDS, "from", "to", "input", "data", "accessList", "authorizationList", "gasLimit")
+    name.lower(): name
+    for name in (*_CALL_NUMBERS, *_BLOB_FIELDS, "from", "to", "input", "data", "accessList", "authorizationList", "gasLimit")
 }
 """The fields of a call object, by their spelling in lower case."""
 _MISNAMED = {"calldata": ("input", "data"), "sender": ("from",), "receiver": ("to",), "recipient": ("to",), "amount": ("value",)}

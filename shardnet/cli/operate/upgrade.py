@@ -17,12 +17,12 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.endpoints import public_url
 from shardnet.client.rpc import Unreachable
 from shardnet.client.tracker import ADVICE, Step
+from shardnet.cluster.fork_options import AMSTERDAM_TESTS
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 from shardnet.cluster.upgrading.consequences import amsterdam_warnings, describe_new_rules
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
-from shardnet.cluster.fork_options import AMSTERDAM_TESTS
 from shardnet.cluster.upgrading.versions import Version
 
 _WITH_STATE_GAS = [fork.name for fork in FORKS if fork.prices.has_state_gas]
@@ -35,10 +35,7 @@ def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[s
 @click.command(epilog="Example: shardnet upgrade --hardfork amsterdam")
 @click.option("--rules", type=click.IntRange(1), metavar="VERSION", show_default="the active ones", help="Version of the protocol rules.")
 @click.option(
-    "--hardfork",
-    type=click.Choice([fork.name for fork in FORKS]),
-    show_default="the active one",
-    help=f"Ethereum fork. {AMSTERDAM_TESTS}",
+    "--hardfork", type=click.Choice([fork.name for fork in FORKS]), show_default="the active one", help=f"Ethereum fork. {AMSTERDAM_TESTS}"
 )
 @click.option("--force", is_flag=True, help="Leave behind the nodes that cannot follow, if every chain keeps its quorum without them.")
 @click.option("--accept-only", is_flag=True, help="Accept at these nodes and exit, if others run elsewhere. Those are not checked.")

@@ -9,11 +9,11 @@ from node.rpc.methods.dev.control_helpers import parse_number
 from node.rpc.methods.otterscan import by_sender_and_nonce
 from node.rpc.params.forms import data, parse_address, parse_block
 from primitives.errors import InvalidQuery, QueryReason
+from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
+from primitives.types import ZERO_ROOT
 from shardnet.dev.fork import searches
 from shardnet.dev.fork.causes import UNSUPPORTED, ProviderFailed
 from shardnet.dev.fork.forwarding import forward
-from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
-from primitives.types import ZERO_ROOT
 from shardnet.dev.fork.history import Asked, Route, state_at
 
 _HASH_BY_NONCE = "ots_getTransactionBySenderAndNonce"

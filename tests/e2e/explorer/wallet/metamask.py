@@ -105,11 +105,16 @@ def _fee_fields(fees: Fees) -> dict[str, str]:
     return {"maxFeePerGas": hex(fees[0]), "maxPriorityFeePerGas": hex(fees[1])}
 
 
+def need_controllers() -> None:
+    """Skip the test unless the npm packages in `CONTROLLERS` are installed."""
+    if not (CONTROLLERS / "node_modules").exists():
+        pytest.skip("MetaMask's controllers are not installed: run make clients with Node 22 or micromamba")
+
+
 @contextmanager
 def running_metamask(page: Page, *accounts: LocalAccount) -> Iterator[MetaMask]:
     """Yield a fresh wallet with `accounts`. It announces itself to the open page, and to every later one until the block ends."""
-    if not (CONTROLLERS / "node_modules").exists():
-        pytest.skip("MetaMask's controllers are not installed: run make clients with Node 22 or micromamba")
+    need_controllers()
     keys = {account.address.lower(): bytes(account.key).hex() for account in accounts}
     command = ["node", str(CONTROLLERS / "main.js"), page.devtools_url, json.dumps(keys)]
     path = os.pathsep.join([str(ROOT / ".venv/node22/bin"), os.environ["PATH"]])

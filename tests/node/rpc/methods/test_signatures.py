@@ -1,5 +1,9 @@
 """Method declarations are consistent, and rpc.discover publishes them."""
 
+import json
+import re
+from graphlib import TopologicalSorter
+
 from node.rpc.declarations import DECLARED
 from node.rpc.methods.registry import EVERYWHERE, SCHEMAS, SHARD
 from tests.node.rpc.fake import Client
@@ -36,6 +40,12 @@ async def test_rpc_discover_lists_every_method_of_the_endpoint() -> None:
     assert balance["result"]["schema"] == {"type": "string"}
     beacon = await client.result("rpc.discover", path="/beacon")
     assert [method["name"] for method in beacon["methods"]] == sorted(EVERYWHERE)
+
+
+async def test_no_schema_of_rpc_discover_contains_itself() -> None:
+    schemas = (await Client().result("rpc.discover"))["components"]["schemas"]
+    references = {name: re.findall(r"#/components/schemas/(\w+)", json.dumps(schema)) for name, schema in schemas.items()}
+    assert set(TopologicalSorter(references).static_order()) == schemas.keys()
 
 
 async def test_results_have_the_types_that_rpc_discover_declares() -> None:

@@ -73,6 +73,18 @@ def test_call_tracer_reports_log_positions_and_omits_the_logs_of_failed_frames(c
     assert "logs" not in top["calls"][1]
 
 
+def test_log_index_counts_the_logs_of_the_block_that_took_effect(engine):
+    chain = Chain()
+    calls = [transfer(sender, 0, to=CALLING, gas=500_000) for sender in (0, 1)]
+    names = chain.add_deliveries([message(0, to=FAILING), message(1, to=CALLING, gas=500_000, fee=500_000 * GWEI)], *calls)
+    stored = list(chain.executor.store.transactions(chain.executor.latest.result.hash))
+    for name, transaction in zip(names[1:], stored[1:], strict=True):
+        top = chain.trace(name, with_log=True)
+        indices = [int(log["index"], 16) for frame in (*top["calls"], top) for log in frame.get("logs", ())]
+        assert indices == [transaction.first_log + offset for offset in range(4)]
+        assert chain.trace(name, with_log=True, only_top_call=True)["logs"][0]["index"] == hex(indices[-1])
+
+
 def test_only_top_call_option_omits_nested_frames(chain, visited):
     top = chain.trace(visited[0], only_top_call=True, with_log=True)
     assert "calls" not in top

@@ -71,9 +71,9 @@ def test_gas_cost_of_a_call_step_includes_the_gas_forwarded_to_the_callee(chain)
     ("code", "op", "error"),
     [
         ("01", "ADD", "stack underflow"),
-        ("5f5f0c", "opcode 0xc not defined", None),
-        ("fe", "INVALID", None),
-        ("600456", "JUMP", None),
+        ("5f5f0c", "opcode 0xc not defined", "invalid opcode"),
+        ("fe", "INVALID", "invalid opcode"),
+        ("600456", "JUMP", "invalid jump destination"),
         ("5f5ffd", "REVERT", None),
     ],
 )
@@ -81,11 +81,20 @@ def test_failing_step_reports_its_opcode_and_error(chain, code, op, error):
     traced, told = steps(chain, code)
     assert traced["failed"]
     assert (told[-1]["op"], told[-1].get("error")) == (op, error)
+    assert told[-1]["gasCost"] == 0
 
 
-def test_out_of_gas_step_reports_the_gas_it_would_have_needed(chain):
+def test_failed_sstore_is_in_no_steps_storage(chain):
+    # The code calls itself statically to store 7 in slot 1, and then loads slot 2.
+    _, told = steps(chain, "36601357" + "5f5f60015f30611000fa" + "6002540000" + "5b6007600155")
+    stored, loaded = (step for step in told if step["op"] in ("SSTORE", "SLOAD"))
+    assert (stored["error"], "storage" in stored) == ("write protection", False)
+    assert list(loaded["storage"]) == ["0x" + "0" * 63 + "2"]
+
+
+def test_out_of_gas_step_in_anvils_format_reports_the_gas_it_would_have_needed(chain):
     for code, gas, left, cost in (("5f61100052", 21_100, 95, 3 + 3 * 129 + 129**2 // 512), ("60aa" + "31", 21_303, 300, 2600)):
-        _, told = steps(chain, code, gas=gas)
+        _, told = steps(chain, code, gas=gas, step_format="anvil")
         assert (told[-1]["gas"], told[-1]["gasCost"], told[-1]["error"]) == (left, cost, "out of gas")
 
 

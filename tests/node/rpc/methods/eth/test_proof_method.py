@@ -23,7 +23,7 @@ async def test_get_proof_formats_storage_keys_like_geth() -> None:
     [
         ([WHO], "missing value for required argument 1"),
         ([WHO, "0x0"], "invalid argument 1: want an array of storage keys, but got a string"),
-        ([WHO, ["0x"]], 'invalid argument 1[0]: invalid hex in storage key: "0x"'),
+        ([WHO, ["0xg"]], 'invalid argument 1[0]: invalid hex in storage key: "0xg"'),
         ([WHO, ["0x0", "0x" + "1" * 65]], "invalid argument 1[1]: storage key too long"),
         ([WHO, ["0x0"] * 1025], "too many slots (max 1024)"),
         (["0x12", []], "invalid argument 0"),
