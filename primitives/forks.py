@@ -38,7 +38,7 @@ class Fork:
     delivery_prices: Prices
     """The prices of calls from other shards, callbacks and system calls."""
     is_provisional: bool
-    """True while only a part of Ethereum's test vectors for the fork has been run (docs/reference/protocol/amsterdam.md#how-it-is-tested)."""
+    """True while only some of the fork's official test vectors have been run (docs/reference/protocol/amsterdam.md#how-it-is-tested)."""
 
     @property
     def title(self) -> str:

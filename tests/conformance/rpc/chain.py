@@ -1,7 +1,7 @@
 """The specification's test chain, executed and written into a shard's store.
 
 A shard has Prague's rules from its first block, so py-evm executes the blocks up to Prague, each under its own fork. Our engine executes
-the later ones (`later_blocks`). Headers from before Prague are stored with the newer fields empty, and Amsterdam's without their new fields.
+the later ones (`later_blocks`). Headers from before Prague are stored with the newer fields empty, and Amsterdam's without its own.
 """
 
 from __future__ import annotations

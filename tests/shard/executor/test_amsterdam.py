@@ -212,9 +212,9 @@ def test_struct_logs_separate_state_gas_wherever_it_comes_from(reservoir):
     assert costs(trace, "PUSH0") == [(2, None)] * 3
 
 
-def test_struct_logs_show_the_state_gas_of_a_call_and_of_a_step_that_lacks_it():
+def test_struct_logs_show_the_state_gas_of_a_call_but_not_of_a_step_that_halts():
     trace = Chain().trace(PAYER)
     left = trace["structLogs"][-2]["gas"] - 3000 - 11_300 - ACCOUNT_GAS
     assert costs(trace, "CALL") == [(3000 + 11_300 + left - left // 64, ACCOUNT_GAS)]
     last = Chain().trace(SETTER, gas=100_000)["structLogs"][-1]
-    assert (last["gasCost"], last["stateGasCost"], last["error"]) == (12_100, SLOT_GAS, "out of gas")
+    assert (last["gasCost"], last.get("stateGasCost"), last["error"]) == (0, None, "out of gas")

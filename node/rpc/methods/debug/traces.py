@@ -22,7 +22,7 @@ _OPPOSITES = ("disableMemory", "disableReturnData")
 """Former names of geth's options, which Hardhat and anvil still take."""
 _TRACER_OPTIONS = ("onlyTopCall", "withLog", "diffMode", "disableCode", "disableStorage", "ignoredOpcodes")
 _HARMLESS = ("timeout", "reexec", "debug", "fullStorage", "stepsTracing", "stackTopItemsSize")
-"""Options that clients send, and that tell a node how to work rather than what to report. Remix sends `fullStorage`, which no node reads."""
+"""Options that clients send, and that cannot change a trace. Most tell a node how to work, not what to report."""
 _STEPS_MAX = 2**53
 OPCODES_MAX = 256
 _HARDHAT_LIKE_ANVIL = (3, 1, 11)

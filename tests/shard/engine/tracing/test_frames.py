@@ -75,7 +75,7 @@ def test_call_tracer_reports_log_positions_and_omits_the_logs_of_failed_frames(c
 
 def test_log_index_counts_the_logs_of_the_block_that_took_effect(engine):
     chain = Chain()
-    calls = [transfer(sender, 0, to=CALLING, gas=500_000) for sender in (0, 1)]
+    calls = [transfer(chain.genesis, sender, 0, to=CALLING, gas=500_000) for sender in (0, 1)]
     names = chain.add_deliveries([message(0, to=FAILING), message(1, to=CALLING, gas=500_000, fee=500_000 * GWEI)], *calls)
     stored = list(chain.executor.store.transactions(chain.executor.latest.result.hash))
     for name, transaction in zip(names[1:], stored[1:], strict=True):

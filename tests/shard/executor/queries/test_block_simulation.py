@@ -123,13 +123,11 @@ def test_invalid_simulated_call_is_rejected_with_its_reason(chain, wanted, valid
     assert refused.value.reason is reason
 
 
-def test_maximum_nonce_wraps_to_zero_only_if_validation_is_off(chain):
-    last = (AccountOverride(POOR, nonce=2**64 - 1),)
-    (made,) = chain.run(block(1, call(), call(), overrides=last))
-    assert [transaction.nonce for transaction in made.transactions] == [2**64 - 1, 0]
+@pytest.mark.parametrize("validation", [False, True])
+def test_sender_with_the_maximum_nonce_is_rejected(chain, validation):
     rich = (AccountOverride(POOR, nonce=2**64 - 1, balance=big(RICH)),)
     with pytest.raises(InvalidTransaction) as refused:
-        chain.run(block(1, call(fee=GWEI, gas=21_000), overrides=rich), validation=True)
+        chain.run(block(1, call(fee=GWEI, gas=21_000), overrides=rich), validation=validation)
     assert refused.value.reason is TransactionReason.NONCE_MAX
 
 

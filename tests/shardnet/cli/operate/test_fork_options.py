@@ -144,7 +144,7 @@ def test_upgraded_network_resumes_with_its_first_or_its_present_options(tmp_path
 def test_start_names_an_adopted_fork_instead_of_its_schedule(tmp_path):
     genesis = created(tmp_path, "--osaka-after 60 --amsterdam-after 90")
     said = [describe_forks(Layout(tmp_path).genesis, genesis.timestamp, UPGRADES[version]) for version in (31, 32)]
-    assert said == ["The shards run Osaka, and change to Amsterdam (partly tested) in 90 s", "The shards run Amsterdam (provisional)"]
+    assert said == ["The shards run Osaka, and change to Amsterdam (partly tested) in 90 s", "The shards run Amsterdam (partly tested)"]
 
 
 def test_network_without_stored_fork_options_keeps_its_rules(tmp_path):

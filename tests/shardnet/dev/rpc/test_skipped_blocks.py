@@ -28,7 +28,7 @@ NOT_BLOCKS = {
     "stream", "timeout", "timestamp", "to", "token", "topic", "uses", "validator", "version", "word",
     "blockOverrides", "config", "overrides",
 }  # fmt: skip
-"""Argument names that select no shard block, and need no value here. A method that takes a block's hash has `Block` or `Header` in its name."""
+"""Argument names that select no shard block, and need no value here. Methods for a block's hash are named `Block` or `Header`."""
 VALUES = {
     "address": SENDER, "call": {"to": READER}, "count": "0x1", "full": False, "index": "0x0", "keys": [], "page": 0, "percentiles": [50],
     "simulation": {"blockStateCalls": [{"calls": [{"to": READER}]}]}, "size": 10, "slot": "0x0", "slotsByAddress": {READER: ["0x0"]},
