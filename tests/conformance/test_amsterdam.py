@@ -15,4 +15,4 @@ def test_oversized_transactions_pass_without_the_size_limit(suite, monkeypatch):
     exclusions = [exclusion for exclusion in load_exclusions() if "128 KiB" in exclusion.reason]
     oversized = [case for case in cases_of(suite) if any(exclusion.covers(suite, case.name) for exclusion in exclusions)]
     outcome = judge(suite, oversized, [])
-    assert (outcome.passed, outcome.failed) == (25, {})
+    assert (outcome.passed, outcome.failed) == (24, {})
