@@ -57,6 +57,8 @@ OPTIONS = [
     {"disableMemory": False, "disableReturnData": False},
     {"disableMemory": True, "disableStack": True, "disableStorage": True},
 ]
+OPTIONS_OF_HARDHAT_3 = [{"disableReturnData": False} if each.get("disableMemory") is False else each for each in OPTIONS]
+"""Hardhat 3 ignores a request for memory by `disableMemory`, which `dev` honours."""
 
 
 def result_of(node: Node, agent: str, method: str, *params: Any) -> Any:
@@ -131,7 +133,7 @@ def whole_traces(node: Node, agent: str) -> dict[tuple[str, str], Any]:
     traces = {}
     for name, code in PROGRAMS.items():
         sent = send(node, agent, code)
-        for options in OPTIONS:
+        for options in OPTIONS_OF_HARDHAT_3 if agent.startswith("Hardhat 3") else OPTIONS:
             traces[name, str(options)] = comparable(result_of(node, agent, "debug_traceTransaction", sent, options))
     return traces
 
