@@ -7,6 +7,7 @@ the later ones (`later_blocks`). Headers from before Prague are stored with the 
 from __future__ import annotations
 
 import json
+import warnings
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -220,6 +221,14 @@ def _stored(block_hash: bytes, header: ShardHeader, size: int, transactions: tup
     return StoredBlock(result, 0, {}, size)
 
 
+def _import(chain: MiningChain, height: int, raw: bytes) -> Any:
+    """Execute an encoded block on py-evm, and return the imported block."""
+    block = rlp.decode(raw, chain.get_vm_class_for_block_number(height).get_block_class())
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "SELFDESTRUCT opcode present", DeprecationWarning)
+        return chain.import_block(block).imported_block
+
+
 def _genesis(config: dict[str, Any]) -> Genesis:
     times = {"osaka_time": config["osakaTime"], "amsterdam_time": config["amsterdamTime"]}
     forks = Parameters(shard_count=1, rules_version=3, transaction_gas_cap=True, **times)
@@ -252,7 +261,7 @@ def build() -> Chain:
     for height, raw in enumerate(_blocks(specification_file("tests/chain.rlp")), 1):
         plain = rlp.decode(raw)
         if height <= LAST_PRAGUE_BLOCK:
-            imported = chain.import_block(rlp.decode(raw, chain.get_vm_class_for_block_number(height).get_block_class())).imported_block
+            imported = _import(chain, height, raw)
             transactions = _transactions(imported, imported.get_receipts(chain.chaindb))
             header = _header(imported.header)
         else:
