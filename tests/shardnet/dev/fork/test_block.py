@@ -77,6 +77,16 @@ def test_every_field_of_the_forked_block_and_of_its_descendants_equals_that_of_t
             assert differing(head(fork), head(other)) == OWN_FIELDS | ({"parentHash"} if step else set())
 
 
+def test_headers_of_inherited_blocks_are_their_blocks_without_the_body(fork, live):
+    for number in (live.number - 1, live.number):
+        block = fork("eth_getBlockByNumber", hex(number), False)
+        header = fork("eth_getHeaderByNumber", hex(number))
+        assert header == fork("eth_getHeaderByHash", block["hash"])
+        assert header.items() <= block.items()
+        assert (header["hash"], "transactions" in header) == (block["hash"], False)
+    assert fork("eth_getHeaderByNumber", "pending") is None
+
+
 def test_pending_is_the_next_block_before_the_fork_has_mined(fork, live):
     fork("evm_setAutomine", False)
     try:
