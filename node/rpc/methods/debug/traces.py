@@ -36,9 +36,18 @@ def _step_format(context: Context) -> StepFormat:
     return "hardhat2" if is_hardhat_before(_HARDHAT_LIKE_ANVIL) else "anvil"
 
 
+def _parse_trace_options(value: object, where: str) -> dict[str, object]:
+    """Return the options that are not null. Go programs send geth's own struct, whose names start with a capital letter."""
+    options = parse_options(value, where)
+    for name in list(options):
+        if (proper := name[:1].lower() + name[1:]) not in options:
+            options[proper] = options.pop(name)
+    return options
+
+
 def parse_config(context: Context, value: object, where: str, further: tuple[str, ...] = ()) -> TraceConfig:
     """Parse a geth trace configuration. Reject unknown fields, except the `further` ones that the caller reads."""
-    options = parse_options(value, where)
+    options = _parse_trace_options(value, where)
     if "txIndex" in options:
         raise invalid_params(f"invalid {where}, field txIndex: not supported, so trace on a block's final state, with stateOverrides")
     check_fields(options, (*_OPTIONS, *_OPPOSITES, *further), where, _HARMLESS)
@@ -103,7 +112,7 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """Trace of a simulated call."""
     config = parse_config(context, arguments[2], "argument 2", ("stateOverrides", "blockOverrides"))
-    options = parse_options(arguments[2], "argument 2")
+    options = _parse_trace_options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
     selector, request, next_block = await parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)
     return msgspec.Raw(await context.execute(TraceCall(selector, request, config, next_block)))

@@ -24,6 +24,7 @@ CALL = {"to": WHO}
         ("debug_traceTransaction", [HASH, {"tracer": "callTracer", "withLog": True}], "withLog"),
         ("debug_traceTransaction", [HASH, {"tracer": "prestateTracer", "tracerConfig": {"includeEmpty": True}}], "includeEmpty"),
         ("debug_traceTransaction", [HASH, {"tracerConfig": {"disableStorage": True}}], "disableStorage"),
+        ("debug_traceTransaction", [HASH, {"tracer": "callTracer", "Tracer": "noopTracer"}], "Tracer"),
         ("eth_simulateV1", [{"blockStateCalls": [{}], "tracetransfers": True}], "tracetransfers"),
         ("eth_simulateV1", [{"blockStateCalls": [{"stateOverride": {}}]}], "stateOverride"),
         ("eth_call", [CALL | {"calldata": "0x01"}], "calldata"),
@@ -60,3 +61,12 @@ async def test_null_fields_and_harmless_trace_options_are_accepted():
     await client.result("eth_getLogs", {"blockhash": None})
     await client.result("debug_traceCall", CALL, "latest", {"fullStorage": False, "stepsTracing": True, "disableMemory": False})
     assert client.shard.asked[-1].config.enable_memory
+
+
+async def test_trace_honours_the_options_of_geths_own_struct():
+    client = Client()
+    logger = {"EnableMemory": False, "DisableStack": False, "DisableStorage": False, "EnableReturnData": False, "Limit": 0}
+    options = {"Tracer": "callTracer", "Timeout": "5s", "Reexec": None, "TracerConfig": {"withLog": True}}
+    await client.result("debug_traceCall", CALL, "latest", logger | options | {"StateOverrides": {WHO: {"nonce": "0x1"}}})
+    asked = client.shard.asked[-1]
+    assert (asked.config.tracer, asked.config.with_log, len(asked.request.overrides)) == ("callTracer", True, 1)
