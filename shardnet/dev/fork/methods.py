@@ -113,6 +113,8 @@ class ForkMethods:
 
     async def _reset(self, name: str, plain: Method, context: Context, arguments: list[Any]) -> object:
         """Handle an RPC request to reset all chains, which may change or end this shard's fork. Reset nothing if a fetch fails."""
+        if isinstance(arguments[0], dict):
+            check_fields(arguments[0], ("forking",), "argument 0")
         if _ends_fork(name, arguments[0]):
             async with self._resetting:
                 return await self._reset_to(None, plain, context)

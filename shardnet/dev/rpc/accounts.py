@@ -16,6 +16,7 @@ from node.rpc.context import Context, Handler, Method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.methods.dev import controls, hardhat
+from node.rpc.params.calls import parse_call_object
 from node.rpc.params.forms import data, parse_address, parse_data
 from primitives.dev_accounts import DevAccount
 from primitives.errors import InvalidTransaction, TransactionReason
@@ -128,9 +129,9 @@ class UnlockedAccounts:
 
     def _with_sender(self, fields: object) -> object:
         """Return a transaction object with the first test account in place of a missing sender, as in anvil and Hardhat."""
-        if DIALECT.get() is not Dialect.GETH and isinstance(fields, dict) and fields.get("from") is None and self._keys:
-            return fields | {"from": data(next(iter(self._keys)))}
-        return fields
+        if DIALECT.get() is Dialect.GETH or not self._keys:
+            return fields
+        return {"from": data(next(iter(self._keys)))} | parse_call_object(fields, "argument 0")
 
     def _sign_message(self, address: bytes, message: bytes) -> str:
         return _signature(self._signer(address), keccak256(b"\x19Ethereum Signed Message:\n%d%b" % (len(message), message)))

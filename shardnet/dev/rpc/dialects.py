@@ -15,7 +15,7 @@ from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import Halted, RpcError
 from node.rpc.methods.eth import execution
 from node.rpc.methods.eth.blocks import get_block_by_number
-from node.rpc.params.calls import FEE_FIELDS, parse_numbers
+from node.rpc.params.calls import FEE_FIELDS, parse_call_object, parse_numbers
 from node.rpc.params.forms import data, parse_address
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from shardnet.dev.rules import DevParameters
@@ -119,9 +119,13 @@ async def _call(handler: Handler, context: Context, arguments: list[Any]) -> obj
         return await handler(context, [call, block, _funded(call, accounts, error.details["cost"]), header])
 
 
+def _sender(call: Any) -> object:
+    return parse_call_object(call, "argument 0").get("from")
+
+
 def _funded(call: Any, accounts: Any, wei: int) -> dict[str, Any]:
     """Return the state overrides `accounts` of a valid call, with a balance of `wei` for its sender."""
-    sender = data(parse_address(call.get("from") or data(bytes(20)), "argument 0, field from"))
+    sender = data(parse_address(_sender(call) or data(bytes(20)), "argument 0, field from"))
     overrides = {address.lower(): account for address, account in (accounts or {}).items()}
     return overrides | {sender: overrides.get(sender, {}) | {"balance": hex(min(wei, 2**256 - 1))}}
 
@@ -139,7 +143,7 @@ async def _estimate(handler: Handler, context: Context, arguments: list[Any]) ->
         return await _call(handler, context, arguments)
     except (InvalidTransaction, Halted) as error:
         lacks_funds = error.message.startswith(("insufficient funds", "gas required exceeds allowance"))
-        if not (lacks_funds and _cost_max(call) and (call.get("from") is None or DIALECT.get() is Dialect.HARDHAT)):
+        if not (lacks_funds and _cost_max(call) and (_sender(call) is None or DIALECT.get() is Dialect.HARDHAT)):
             raise
     return await _call(handler, context, [call, block, _funded(call, accounts, _cost_max(call)), header])
 
