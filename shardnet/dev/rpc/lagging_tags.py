@@ -15,6 +15,7 @@ from node.rpc.context import USER_AGENT, Context, Handler, ManyHandler, Method
 from node.rpc.declarations import DECLARED
 from node.rpc.errors import RpcError
 from node.rpc.subscriptions.filters import Filter
+from shard.views import LogView
 from shardnet.client.rpc import PROTOCOL_TAGS_AGENT
 from shardnet.dev.fork.searches import plain
 
@@ -37,6 +38,21 @@ class _TaggedFilter:
 
 def _lags(value: object) -> bool:
     return isinstance(value, str) and value in _EPOCHS and USER_AGENT.get() != _OWN_AGENT
+
+
+def _log_view(log: dict[str, Any]) -> LogView:
+    """Parse a log of eth_getLogs. The provider of a fork may leave out `blockTimestamp`."""
+    return LogView(
+        address=bytes.fromhex(log["address"][2:]),
+        topics=tuple(bytes.fromhex(topic[2:]) for topic in log["topics"]),
+        data=bytes.fromhex(log["data"][2:]),
+        block_number=int(log["blockNumber"], 16),
+        block_hash=bytes.fromhex(log["blockHash"][2:]),
+        transaction_hash=bytes.fromhex(log["transactionHash"][2:]),
+        transaction_index=int(log["transactionIndex"], 16),
+        log_index=int(log["logIndex"], 16),
+        block_timestamp=int(log.get("blockTimestamp") or "0x0", 16),
+    )
 
 
 class LaggingTags:
@@ -123,8 +139,12 @@ class LaggingTags:
         if tagged is None or (backlog := tagged.backlog) is None:
             return await handler(context, arguments)
         tagged.backlog = None
-        earlier = await self._of_shards["eth_getLogs"].handler(context, [backlog])
-        return [*plain(earlier), *plain(await handler(context, arguments))]
+        polled = context.hub.filters[context.chain].get(str(arguments[0]))
+        found = plain(await self._of_shards["eth_getLogs"].handler(context, [backlog]))
+        # After a revert, the ordinary poll returns the logs of the replaced blocks.
+        earlier = [log for log in found if int(log["blockNumber"], 16) < polled.next]
+        context.hub.streams[context.chain].reported.add(polled, map(_log_view, earlier))
+        return [*earlier, *plain(await handler(context, arguments))]
 
     async def _filter_logs(self, handler: Handler, context: Context, arguments: list[object]) -> object:
         tagged = self._tagged(context, arguments[0])

@@ -1,6 +1,6 @@
 """A log filter reports the logs of the blocks that a development control undoes as removed."""
 
-from tests.shardnet.dev.support import SENDER, Dev
+from tests.shardnet.dev.support import SENDER, Dev, running
 
 
 def emit(dev: Dev, mark: int) -> None:
@@ -44,3 +44,15 @@ def test_filter_follows_a_revert_to_a_snapshot_of_another_branch(dev: Dev) -> No
     assert poll(dev, id) == [1, 4]
     dev("evm_revert", snapshot)
     assert poll(dev, id) == [-4, 2, 3]
+
+
+def test_filter_from_a_lagging_tag_reports_each_earlier_log_once_and_removes_it() -> None:
+    with running("--slots-in-an-epoch", "1") as dev:
+        for mark in (1, 2, 3, 4):
+            emit(dev, mark)
+        polled, unpolled = (dev("eth_newFilter", {"fromBlock": "finalized"}) for _ in range(2))
+        earlier = dev("eth_getFilterChanges", polled)
+        dev("anvil_rollback", 2)
+        assert dev("eth_getFilterChanges", polled) == [log | {"removed": True} for log in earlier[1:]]
+        emit(dev, 5)
+        assert poll(dev, unpolled) == [2, 5]
