@@ -143,9 +143,8 @@ class Filters:
         try:
             found = pooled.since(filter_.next)
         except MissedEventsError:
-            missed = pooled.end - filter_.next
             filter_.next = pooled.end
-            raise RpcError(SERVER, f"the filter has fallen too far behind, and skips {missed} transactions: poll more often") from None
+            raise RpcError(SERVER, "the filter has fallen too far behind, and skips transactions: poll more often") from None
         filter_.next = pooled.end
         return [each.hash for each in found]
 

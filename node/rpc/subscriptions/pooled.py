@@ -20,6 +20,7 @@ from node.rpc.limits import (
 )
 from node.rpc.subscriptions.reported import MissedEventsError
 from node.rpc.subscriptions.source import ShardSource
+from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import InvalidTransaction
 from primitives.hashing import keccak256
 from shard.transactions import read_transaction
@@ -37,6 +38,8 @@ class PooledTransactions:
         self._bytes = 0
         self.end = 0
         """The sequence number that the next transaction to enter the pool will get."""
+        self._complete_from = 0
+        """The lowest position from which no transaction of a peer's pool is missing."""
 
     @property
     def start(self) -> int:
@@ -85,10 +88,16 @@ class PooledTransactions:
         else:
             self._only_remote.discard(oldest.hash)
 
+    def mark_gap(self) -> None:
+        """Note that transactions may be missing before the next one that is added."""
+        self._complete_from = self.end + 1
+
     def since(self, position: int) -> list[TransactionPooled]:
-        """Return the pooled transactions recorded in this log from `position` on. Raise `MissedEventsError` if some were evicted."""
+        """Return the pooled transactions recorded in this log from `position` on. Raise `MissedEventsError` if some are missing."""
         if position < self.start:
             self._observe.limit_hit("pooled_queued_max")
+            raise MissedEventsError
+        if position < self._complete_from:
             raise MissedEventsError
         return [self._entries[i][1] for i in range(position - self.start, len(self._entries))]
 
@@ -111,9 +120,10 @@ class PooledTransactions:
 class RemotePool:
     """Polls peers for new pool transactions, on demand and at a limited rate."""
 
-    def __init__(self, source: ShardSource, notify: Callable[[TransactionPooled], None]) -> None:
+    def __init__(self, source: ShardSource, log: PooledTransactions, notify: Callable[[TransactionPooled], None]) -> None:
         """Create a poller that calls `notify` for each fetched transaction. Polls overlap, so a transaction may be reported twice."""
         self._source = source
+        self._log = log
         self._notify = notify
         self._refreshed_at = -FILTER_TIMEOUT_SECONDS
         self._lock = trio.Lock()
@@ -133,12 +143,22 @@ class RemotePool:
             # Peers receive a transaction at different times, and the last poll may have gone to another peer.
             # After `FILTER_TIMEOUT_SECONDS`, all filters have expired, so nobody needs the backlog.
             age = POOLED_OVERLAP_SECONDS + (since if since < FILTER_TIMEOUT_SECONDS else 0)
-            for i, pooled in enumerate(await self._source.pooled(int(1000 * age))):
+            found = await self._source.pooled(int(1000 * age))
+            # A response that reaches back to a known transaction leaves no gap, even if it is cut.
+            if _may_be_cut(found) and _is_valid(found[0]) and keccak256(found[0].raw) not in self._log:
+                self._log.mark_gap()
+            for i, pooled in enumerate(found):
                 if _is_valid(pooled):
                     self._notify(TransactionPooled(self._source.number, keccak256(pooled.raw), pooled))
                 if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:
                     await trio.lowlevel.checkpoint()
             self._refreshed_at = now
+
+
+def _may_be_cut(found: tuple[PooledTransaction, ...]) -> bool:
+    """Return whether a peer's response is so large that its oldest transactions may be missing. The response does not say so itself."""
+    size = sum(len(pooled.raw) for pooled in found)
+    return len(found) >= POOLED_QUEUED_MAX or size + TRANSACTION_BYTES_MAX > POOLED_ANSWER_BYTES_MAX
 
 
 def _is_valid(pooled: PooledTransaction) -> bool:

@@ -66,7 +66,7 @@ class ShardStream:
         self.pooled_whole: Topic[None] = Topic()
         self.syncing: Topic[None] = Topic()
         self.pooled = PooledTransactions(observe)
-        self.remote_pool = RemotePool(source, self._on_remote_pooled)
+        self.remote_pool = RemotePool(source, self.pooled, self._on_remote_pooled)
         self._pool_subscribed = trio.Event()
         self._newest: HeadMoved | None = None
         self.reported = ReportedLogs()

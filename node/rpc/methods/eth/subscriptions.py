@@ -40,6 +40,8 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
             return notifier.subscribe(stream.logs, "eth_subscription", LogMatcher(log_filter), count_choices(log_filter))
         case "newPendingTransactions":
             topic = stream.pooled_whole if parse_bool(options, "argument 1") else stream.pooled_hashes
+            # Earlier transactions of a peer's pool, and any gap among them, do not concern the new subscriber.
+            await stream.remote_pool.refresh()
             await stream.remote_pool.refresh()
             id = notifier.subscribe(topic, "eth_subscription", None)
             stream.on_pool_subscribed()

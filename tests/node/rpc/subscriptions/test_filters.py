@@ -75,7 +75,7 @@ async def test_pending_transaction_filter_fails_once_if_it_has_missed_transactio
     id = await client.result("eth_newPendingTransactionFilter")
     for _ in range(5):
         client.node.pool()
-    assert "skips 5 transactions" in (await client.error("eth_getFilterChanges", id))[1]
+    assert "skips transactions" in (await client.error("eth_getFilterChanges", id))[1]
     hash = "0x" + client.node.pool().hex()
     assert await client.result("eth_getFilterChanges", id) == [hash]
     assert client.observer.limits == ["pooled_queued_max"]

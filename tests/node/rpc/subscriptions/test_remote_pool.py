@@ -90,3 +90,40 @@ async def test_transaction_stays_known_until_its_last_entry_is_evicted(node, aut
     node.shards[0] = None
     peer.pool(FIRST)
     assert await poll() == []
+
+
+@pytest.fixture
+def two_per_response(monkeypatch):
+    """Cut a peer's responses after two transactions."""
+    monkeypatch.setattr(pooled, "POOLED_ANSWER_BYTES_MAX", len(FIRST) * 5 // 2)
+    monkeypatch.setattr(pooled, "TRANSACTION_BYTES_MAX", len(FIRST))
+
+
+def fill(peer, nonces):
+    return [peer.pool(sign(nonce=nonce, **DYNAMIC)) for nonce in nonces]
+
+
+async def test_filter_fails_once_if_a_cut_response_leaves_a_gap(node, autojump_clock, two_per_response):
+    peer = make_node()
+    client = client_of(node, Peers(peer))
+    filter_id = await client.result("eth_newPendingTransactionFilter")
+    fill(peer, range(10, 13))
+    await trio.sleep(POOLED_PAUSE_SECONDS)
+    assert "skips transactions" in (await client.error("eth_getFilterChanges", filter_id))[1]
+    (newest,) = fill(peer, [13])
+    await trio.sleep(POOLED_PAUSE_SECONDS)
+    assert await client.result("eth_getFilterChanges", filter_id) == ["0x" + newest.hex()]
+
+
+@pytest.mark.network
+async def test_subscriber_is_disconnected_only_for_a_gap_after_its_subscription(node, two_per_response):
+    peer = make_node()
+    async with running(node, Peers(peer)) as it:
+        fill(peer, range(10, 13))
+        socket = await it.socket()
+        await socket.subscribe("eth_subscribe", "newPendingTransactions")
+        (newest,) = fill(peer, [13])
+        assert (await socket.notification())[1] == "0x" + newest.hex()
+        fill(peer, range(14, 17))
+        await socket.more()
+        assert (socket.code, socket.messages) == (1013, [])
