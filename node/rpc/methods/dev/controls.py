@@ -15,8 +15,8 @@ from node.rpc.methods.dev.control_helpers import controls_of, parse_number, shar
 from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI
 from node.rpc.methods.eth.filling import estimate_for_filling
 from node.rpc.methods.eth.sending import wait_for_receipt
-from node.rpc.params.calls import parse_call, parse_call_object, parse_numbers
-from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_slot
+from node.rpc.params.calls import parse_call, parse_call_object, parse_numbers, respell_call
+from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_object, parse_slot
 from node.rpc.pending import read_block
 from primitives.headers import ShardHeader
 from shard.operations import Operation, OperationKind
@@ -187,7 +187,7 @@ async def send_and_wait(send: Handler, context: Context, arguments: list[object]
 
 def parse_sender(value: object) -> bytes:
     """Return the address in the field `from` of a transaction object."""
-    fields = parse_call_object(value, "argument 0")
+    fields = respell_call(parse_object(value, "argument 0", "a call object"), "argument 0")
     if "from" not in fields:
         raise invalid_params('invalid argument 0: the transaction has no "from" field')
     return parse_address(fields["from"], "argument 0, field from")
