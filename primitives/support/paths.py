@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import os
 from pathlib import Path
+
+from primitives.errors import InvalidConfig
 
 
 def typed_path(text: str | Path) -> Path:
@@ -11,16 +13,23 @@ def typed_path(text: str | Path) -> Path:
 
     As in a shell, `./~` and the name of an unknown user stay literal. They become absolute, so that no later reader expands them.
     """
-    path = Path(text)
-    if str(text).startswith("~"):
-        with suppress(RuntimeError, ValueError):
-            path = path.expanduser()
+    path = setting_path(Path(), str(text))
     return path.absolute() if str(path).startswith("~") else path
 
 
 def setting_path(folder: Path, text: str) -> Path:
-    """Return the path that a settings file in `folder` gives as `text`."""
-    if text.startswith("~"):
-        with suppress(RuntimeError, ValueError):
-            return Path(text).expanduser()
-    return folder / text
+    """Return the path that a settings file in `folder` gives as `text`.
+
+    Raise `InvalidConfig` if the path also exists with a literal `~`, because expanding it would hide the data that is stored there.
+    """
+    literal = folder / text
+    if not text.startswith("~"):
+        return literal
+    try:
+        expanded = Path(text).expanduser()
+    except (RuntimeError, ValueError):
+        return literal
+    if os.path.exists(literal) and os.path.realpath(literal) != os.path.realpath(expanded):
+        problem = f"{text} stands for {expanded}, but {literal.absolute()} exists and may hold your data"
+        raise InvalidConfig("", f"{problem}: write the full path of the one that you mean")
+    return expanded

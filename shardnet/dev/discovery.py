@@ -11,11 +11,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from primitives.support.paths import typed_path
-
 
 def _path() -> Path:
-    return typed_path(os.environ.get("XDG_STATE_HOME") or "~/.local/state") / "shardnet" / "dev-url"
+    return Path(os.path.expanduser(os.environ.get("XDG_STATE_HOME") or "~/.local/state"), "shardnet", "dev-url")
 
 
 @contextmanager

@@ -9,8 +9,6 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from primitives.support.paths import typed_path
-
 MEMORY_BYTES_MAX = 256 * 1024**2
 """Maximum size of one cache in memory. Above it, the oldest values are evicted (`fork_memory_bytes_max`)."""
 FILE_BYTES_MAX = 128 * 1024**2
@@ -23,7 +21,7 @@ _ENTRY_BYTES = 200
 
 def cache_folder() -> Path:
     """Return the folder of all cache files."""
-    return typed_path(os.environ.get("XDG_CACHE_HOME") or "~/.cache") / "shardnet" / "forks"
+    return Path(os.path.expanduser(os.environ.get("XDG_CACHE_HOME") or "~/.cache"), "shardnet", "forks")
 
 
 class Cache:

@@ -6,6 +6,7 @@ import click
 import pytest
 
 from node.config import load_config
+from primitives.errors import InvalidConfig
 from shardnet.cli.named_accounts import read_mnemonic
 from shardnet.cli.option_types import Percents, UserPath
 from shardnet.cli.options import SENDER, url_or_file
@@ -50,6 +51,23 @@ def test_settings_and_their_variables_expand_the_home_folder(home):
     loaded = load_config(config, {"SHARDNET_LOG_FILE": "~/log", "SHARDNET_COMPILERS": '["~/solc"]'})
     assert (loaded.genesis, loaded.data_dir, loaded.abi) == (home / "genesis.json", home / "node" / "~", (home / "out",))
     assert (loaded.log_file, loaded.compilers) == (home / "log", (home / "solc",))
+
+
+def test_data_in_a_folder_named_tilde_is_never_ignored(home, monkeypatch):
+    stored = home / "node" / "~" / "data"
+    stored.mkdir(parents=True)
+    config = home / "node" / "node.toml"
+    config.write_text('genesis = "genesis.json"\ndata_dir = "~/data"\nnode_key = "key"\n')
+    refusal = f"~/data stands for {home / 'data'}, but {stored} exists and may hold your data: write the full path"
+    with pytest.raises(InvalidConfig, match=refusal):
+        load_config(config, {})
+    monkeypatch.chdir(config.parent)
+    with pytest.raises(InvalidConfig, match=refusal):
+        load_config(None, {"SHARDNET_GENESIS": "genesis.json", "SHARDNET_DATA_DIR": "~/data"})
+    option = UserPath(path_type=Path)
+    with pytest.raises(InvalidConfig, match=refusal):
+        option.convert("~/data", None, None)
+    assert [option.convert(text, None, None) for text in ("./~/data", str(stored), "~/other")] == [stored, stored, home / "other"]
 
 
 @pytest.mark.parametrize("text", ["2,5%", "10%,12,5%", "1,05"])
