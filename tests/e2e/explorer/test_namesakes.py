@@ -6,12 +6,13 @@ import zlib
 from collections.abc import Iterator
 
 import pytest
+from eth_utils import to_checksum_address
 
 from primitives.hashing import keccak256
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.samples import choose, wait_result
 from tests.e2e.explorer.sending import OUTBOX
-from tests.e2e.explorer.sources import open_transaction, vault, wait_decoded, wait_fields
+from tests.e2e.explorer.sources import Build, open_transaction, vault, wait_decoded, wait_fields
 from tests.e2e.explorer.test_contracts import deploy
 from tests.shardnet.dev.output.support import Dev, creation_of, running_dev
 
@@ -64,6 +65,16 @@ def test_namesakes_of_one_code_show_only_what_they_agree_on(page: Page, dev: Dev
     choose(page, "#abi", "Twin (2 of 2)")
     wait_fields(page, "tip", "amount", "day")
     wait_result(page, "get", "held: 0x00")
+
+
+def test_call_tree_tells_contracts_with_the_same_code_apart(page: Page, dev: Dev, home: str) -> None:
+    source = "contract Relay { function pass(Relay next) external { if (address(next) != address(0)) next.pass(Relay(address(0))); } }"
+    build = Build("Relay", {"Relay.sol": source})
+    dev.write_artifact("Relay", build.artifact)
+    first, second = (to_checksum_address(deploy(dev, 1, creation_of(build.code))) for _ in range(2))
+    for callee, names in ((second, [f"Relay@{each[:6]}…{each[-4:]}" for each in (first, second)]), (first, ["Relay", "Relay"])):
+        open_transaction(page, dev, first, build.call("pass", callee))
+        page.wait(f"[...document.querySelectorAll('.tree a.contract')].map((one) => one.textContent).join() === '{','.join(names)}'")
 
 
 def test_artifact_shares_nothing_with_a_system_contract_of_its_name(page: Page, dev: Dev, home: str) -> None:

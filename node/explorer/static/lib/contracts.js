@@ -3,6 +3,7 @@
 import { artifactAbi, CONSOLE, hasArtifact, isVerified, knowsCode, systemAbi } from "./abis.js";
 import { codeAt, kitContractOf } from "./adapters.js";
 import { cached } from "./cache.js";
+import { grouped } from "./catalog.js";
 import { withChecksum } from "./checksum.js";
 import { h, link } from "./dom.js";
 import { int, short, sizeOf } from "./format.js";
@@ -21,6 +22,7 @@ const EMITTERS_MAX = 40, SELECTOR_BYTES = 4;
 /** Code that does nothing but forward: an EIP-7702 delegation, or ERC-1167 with any arguments. Other code may only look like a clone. */
 const FORWARDER = /^0x(?:ef0100|363d3d373d3d3d363d73.{40}5af43d82803e903d91602b57fd5bf3)/;
 
+const abbreviated = (address) => short(withChecksum(address), 6, 4);
 const isPrecompile = (address) => PRECOMPILE_RANGES.some(([first, last]) => first <= BigInt(address) && BigInt(address) <= last);
 
 /** Return the `address` and the `kind` of each implementation behind a proxy, nearest first. */
@@ -39,7 +41,7 @@ async function implementationsOf(rpc, shard, address, blockNumber) {
 export async function identify(shard, address, code, usesRecords = true) {
   if (nameOf(address) || !code || code === "0x") return { abi: systemAbi(address), name: nameOf(address), isVerifiable: false };
   const abi = usesRecords && !hasArtifact(code) ? await records.abiOf(shard, code, address) : artifactAbi(code);
-  const name = isVerified(abi) ? `${namePrefix(abi)}${short(abi.name, 32, 8)}@${short(withChecksum(address), 6, 4)}` : abi?.name;
+  const name = isVerified(abi) ? `${namePrefix(abi)}${short(abi.name, 32, 8)}@${abbreviated(address)}` : abi?.name;
   return { abi, name, isVerifiable: !["kit", "token"].includes(abi?.origin) };
 }
 
@@ -77,6 +79,17 @@ export function withOwners(rpc, shard, logs) {
 /** Link to a result of `accountAt`, by its name if it has one. */
 export const accountLink = ({ address, name }) =>
   (name ? link(`/address/${address}`, { class: "mono contract", title: withChecksum(address) }, name) : addressLink(address));
+
+/** Append the address to each `accountLink` in `elements` whose name stands for several addresses there, as `shardnet trace` does. */
+export function markNamesakes(elements) {
+  const links = elements.flatMap((element) => [...element.querySelectorAll("a.contract")]);
+  for (const namesakes of grouped(links.map((one) => [one.textContent, one])).values()) {
+    const addresses = [...new Set(namesakes.map(({ title }) => title))];
+    if (addresses.length === 1) continue;
+    const isDistinct = new Set(addresses.map(abbreviated)).size === addresses.length;
+    for (const one of namesakes) one.append(`@${isDistinct ? abbreviated(one.title) : one.title}`);
+  }
+}
 
 /** Whether a transaction delivers a call from another shard. Its `from` is then an alias. */
 export const isDeliveredCall = (transaction) => Boolean(transaction.receiptId) && [1, 2, 3].includes(int(transaction.kind));

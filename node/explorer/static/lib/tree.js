@@ -1,5 +1,6 @@
 // Renders one call tree over all shards.
 
+import { markNamesakes } from "./contracts.js";
 import { OUTBOX } from "./decode.js";
 import { h, slot } from "./dom.js";
 import { foldedLegs, hiddenMessages, isNotable } from "./folding.js";
@@ -52,7 +53,9 @@ async function legItems(app, legs, ownHash, isFull) {
   await Promise.all(legs.filter(({ trace }) => trace && !trace.refusal).map(async (leg) => { leg.steps = await topSteps(app.rpc, leg, isFull); }));
   const shown = isFull ? legs : foldedLegs(legs, ownHash);
   const hidden = isFull ? new Set() : hiddenMessages(shown);
-  return Promise.all(shown.map((leg) => legItem(app, leg, shown.length > 1 && leg.hash === ownHash, hidden, isFull)));
+  const items = await Promise.all(shown.map((leg) => legItem(app, leg, shown.length > 1 && leg.hash === ownHash, hidden, isFull)));
+  markNamesakes(items);
+  return items;
 }
 
 function roleOf({ message, transaction, isLater }) {
