@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from shardnet.client.adapters.directory import standard_of
+from shardnet.client.traces.names import Names
 from shardnet.testing.shards import Shard, client_of, contract_name
 from shardnet.workload.actions import JOB, Cause
 from shardnet.workload.engines import Engine
@@ -37,7 +38,7 @@ def find_bottleneck(meter: Meter, engine: Engine, shards: Sequence[Shard], known
         shard=number,
         block_share=shard.gas / supply,
         delivery_share=shard.delivery_gas / supply,
-        function=_name(shards[number], shard.examples[top[0][0]]) if top else None,
+        function=_name(shards[number], shard.examples[top[0][0]], shard.examples.values()) if top else None,
         function_share=top[0][1] / (gas.total() or 1) if top else 0,
     )
 
@@ -58,7 +59,7 @@ def _limit_of(shard: ShardMeter, engine: Engine) -> Limit:
     return Limit.GAS if shard.gas >= FULL_SHARE_MIN * engine.gas_limit * blocks or not engine.is_real else Limit.NODES
 
 
-def _name(shard: Shard, cause: Cause) -> str:
+def _name(shard: Shard, cause: Cause, causes: Iterable[Cause]) -> str:
     if cause.kind == JOB:
         return "an adapter's jobs"
     if cause.to is None:
@@ -67,7 +68,19 @@ def _name(shard: Shard, cause: Cause) -> str:
         return "coin transfers and refunds"
     if standard := standard_of(client_of(shard), cause.to):
         return f"the {standard} adapter"
-    contract = contract_name(shard, cause.to) or cause.to
+    contract = _label(shard, cause.to, {each.to for each in causes if each.to and each.data})
     if cause.kind == "result":
         return f"the callback of {contract}"
     return f"{contract}.{shard.function_name(cause.to, cause.data) or '0x' + cause.data[:4].hex()}"
+
+
+def _label(shard: Shard, address: str, called: set[str]) -> str:
+    """Return the name of a contract, followed by its address if another of the `called` contracts has that name too."""
+    name = contract_name(shard, address)
+    if name is None:
+        return address
+    names = Names()
+    for other in called:
+        if contract_name(shard, other) == name:
+            names.label(name, other)
+    return names.label(name, address)

@@ -38,6 +38,24 @@ def test_gas_and_coins_are_those_of_the_raw_receipts(monkeypatch):
     assert row.total.crossing_wait_seconds == pytest.approx(2.5, abs=0.5)
 
 
+def test_bottleneck_tells_contracts_with_the_same_code_apart(monkeypatch):
+    monkeypatch.setattr(rows, "STRETCHES", (1,))
+    source = """
+from pathlib import Path
+def setup(net, users):
+    mills = [net.deploy_everywhere("Mill") for _ in range(2)]
+    Path("busy").write_text(mills[1].address.lower())
+    return mills
+def action_light(mills, user, shard, random):
+    mills[0].on[shard].write.grind(1000)
+def action_heavy(mills, user, shard, random):
+    mills[1].on[shard].write.grind(200_000)
+"""
+    (row,) = measure(source, [1], blocks=4, gas_limit=2_000_000).rows
+    busy = Path("busy").read_text()
+    assert row.bottleneck.function == f"Mill@{busy[:6]}…{busy[-4:]}.grind"
+
+
 @pytest.mark.release
 def test_the_example_prints_the_same_table_twice_with_a_break_even_share(capsys):
     Path("workload.py").write_text((ROOT / "shardnet/template-shared/workload.py.in").read_text())
