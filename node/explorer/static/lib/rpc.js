@@ -30,9 +30,11 @@ export const isPruned = (error) => error instanceof CallRefused && error.code ==
 /** Whether a call failed because the node does not run the shard, and has no peer that does. */
 export const lacksPeer = (error) => error instanceof CallRefused && NO_PEER.test(error.message);
 
+/** Whether a call was cut off, so that the node may have carried it out. */
+export const isCutOff = (error) => error instanceof Unreachable || (error instanceof CallRefused && [TIMEOUT, INTERNAL].includes(error.code));
+
 /** Whether an error says nothing about the data, because the node or the peer that it asked gave no result. */
-export const isUnanswered = (error) =>
-  error instanceof Unreachable || lacksPeer(error) || (error instanceof CallRefused && [BUSY, TIMEOUT, INTERNAL].includes(error.code));
+export const isUnanswered = (error) => isCutOff(error) || lacksPeer(error) || (error instanceof CallRefused && error.code === BUSY);
 
 /** Whether the same call may succeed later. A call that used up its own time limit would only do so again. */
 export const isTransient = (error) => isUnanswered(error) && (error.code !== TIMEOUT || error.message.startsWith("batch too slow"));

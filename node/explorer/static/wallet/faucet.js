@@ -5,7 +5,7 @@ import { h, ignoreRepeat, slot } from "../lib/dom.js";
 import { isOvertaken } from "../lib/fate.js";
 import { inCoins, int, visible } from "../lib/format.js";
 import { addressLink, blockLink, chainMark, chainName, panel, pill, transactionLink } from "../lib/parts.js";
-import { Unreachable } from "../lib/rpc.js";
+import { isCutOff } from "../lib/rpc.js";
 import { chooseAccount } from "./choosing.js";
 import { hex } from "./gas.js";
 import { MaybeSent, NO_RESPONSE, NotSent, sentenceOf } from "./senders.js";
@@ -15,7 +15,6 @@ import { repeatNotice, sentList, unminedState } from "./sent_list.js";
 const LIST = "grants";
 const GRANT_WEI = 100n * 10n ** 18n;
 const NOT_MINED_YET = 4;
-const TIMEOUT = -32002;
 /** A part of the message with which a node gives a grant up, without knowing whether it was paid. */
 const GIVEN_UP = "if the coins do not arrive";
 const SEEN_BY_PEER = "a peer has seen";
@@ -70,7 +69,7 @@ function failureOf(error) {
   if (error.code === NOT_MINED_YET) return new MaybeSent("The coins have not arrived yet. Their progress is shown below.");
   if (error.advice?.startsWith(SEEN_BY_PEER) || error.message.includes(GIVEN_UP))
     return new MaybeSent(`The coins may still arrive, so check the balance first: ${visible(error.message)}`);
-  if (error instanceof Unreachable || error.code === TIMEOUT) return new MaybeSent(NO_RESPONSE);
+  if (isCutOff(error)) return new MaybeSent(NO_RESPONSE);
   return new NotSent(`The faucet sent nothing: ${visible(error.message)}`);
 }
 

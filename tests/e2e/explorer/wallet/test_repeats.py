@@ -26,6 +26,11 @@ INTERCEPT = """((handle) => {
 })"""
 """A function that passes each request for a payment to `handle`."""
 LOSE_RESPONSE = f"{INTERCEPT}(async (send) => {{ restoreFetch(); await send(); throw new Error('lost'); }})"
+FAIL_AFTER_PAYMENT = f"""{INTERCEPT}(async (send) => {{
+  restoreFetch();
+  const responses = await (await send()).json();
+  return Response.json(responses.map(({{ id }}) => ({{ id, error: {{ code: -32603, message: "internal error" }} }})));
+}})"""
 DELAY_REQUEST = f"{INTERCEPT}(async (send) => {{ restoreFetch(); window.deliver = send; throw new Error('lost'); }})"
 WITHHOLD_RESPONSE = f"{INTERCEPT}(async (send) => {{ await send(); window.isSent = true; return new Promise(() => {{}}); }})"
 STOP_CLOCK = "{ const now = Date.now(); Date.now = () => now; }"
@@ -144,6 +149,13 @@ def test_transaction_whose_response_is_lost_is_found_and_not_repeated(user: User
     user.page.evaluate(LATER)
     user.send()
     wait_in(user.page, ".repeat", "you have already sent the same transaction")
+    user.require_payments(1)
+
+
+def test_internal_error_of_the_node_does_not_read_as_nothing_sent(user: User) -> None:
+    user.page.evaluate(FAIL_AFTER_PAYMENT)
+    user.press()
+    user.page.wait_text("it may have sent the transaction")
     user.require_payments(1)
 
 
