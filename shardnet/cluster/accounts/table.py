@@ -23,6 +23,7 @@ _COUNTER_NAMES = {"id", "no", "nr", "index"}
 _COUNTER_SIGN = re.compile(r'\A"?#"?(?=([,;\t]).*\n"?[0-9]+"?\1)')
 """A `#` that names the first column. It starts no comment, because a row's number follows below it."""
 _NUMBER = re.compile(rf"(?i)(?:\W|{'|'.join(UNITS)})?\s?[0-9]")
+_DECIMAL_COMMA = re.compile(r"\W*[0-9.]+,(?:[0-9]{1,2}|[0-9]{4,})\W*")
 _STRAY_NUMBER = "has a number outside a column of amounts: name its column coins, or remove it"
 _MALFORMED = "is malformed: write an address (0x and 40 hex digits), and optionally coins, like 1.5"
 
@@ -32,7 +33,8 @@ class _Row(NamedTuple):
     address: str
     amount: str
     unit_wei: int
-    has_semicolon: bool
+    hints_at_grouping: bool
+    """Whether the row has semicolons or a decimal comma. Spreadsheets write those in the countries where a point groups thousands."""
 
 
 class _Header(NamedTuple):
@@ -48,8 +50,7 @@ def read_table(table: Table, text: str) -> Iterator[FundingEntry]:
     lines = _COUNTER_SIGN.sub("no", text.translate(_INVISIBLE), count=1).splitlines()
     header = _find_header(lines)
     rows = list(_plain_rows(lines) if header is None else _named_rows(table, lines, header))
-    # Spreadsheets write semicolons in the countries where a point groups thousands.
-    points_may_group = any(row.has_semicolon or re.search(r",[0-9]+(?![0-9.,])|\..*\.", row.amount) for row in rows)
+    points_may_group = any(row.hints_at_grouping or re.search(r",[0-9]+(?![0-9.,])|\..*\.", row.amount) for row in rows)
     for row in rows:
         wei = parse_wei(row.place, row.amount, row.unit_wei, points_may_group=points_may_group) if row.amount else None
         yield FundingEntry(row.place, row.address, wei)
@@ -143,7 +144,8 @@ def _named_rows(table: Table, lines: list[str], header: _Header) -> Iterator[_Ro
         is_split = header.delimiter == "," and after in numbers and re.fullmatch(r"[0-9]+,[0-9.]+", ",".join(cells[amount_at : after + 1]))
         if is_split and not names[after] & {"nonce", *_COUNTER_NAMES}:
             raise _split_amount(place)
-        yield _Row(place, cells[address_at], cells[amount_at], unit_wei, header.delimiter == ";")
+        has_decimal_comma = any(_DECIMAL_COMMA.fullmatch(cell) for cell in cells)
+        yield _Row(place, cells[address_at], cells[amount_at], unit_wei, header.delimiter == ";" or has_decimal_comma)
 
 
 def _records(table: Table, lines: list[str], header: _Header) -> Iterator[tuple[str, list[str]]]:

@@ -95,6 +95,7 @@ def test_currency_in_a_code_page_is_not_taken_for_coins(read, text):
     [
         ('@,"1,500"', "thousands or decimals"),
         ("@;1.500", "thousands or decimals"),
+        ("Address\tCoins\tShare\n@\t1.500\t0,5 %", "thousands or decimals"),
         (f"@\t1.500\n{OTHER}\t2,5", "line 1 .* thousands or decimals"),
         ("@\t5\t100", "a space may end"),
         ("@,5 100", "a space may end"),
