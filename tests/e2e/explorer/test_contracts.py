@@ -321,7 +321,11 @@ def test_search_finds_contracts_by_name_and_back_skips_the_search(page: Page, de
         page.wait(f"location.hash === '#/{route.lower()}'")
         page.evaluate("history.back()")
         page.wait("location.hash === '#/supply'")
-    for text, expected in (("chil", "ChildFactory"), ("Unused", "current build of Unused"), ("Nobody", "No known contract has this name")):
+    for text, expected in (
+        ("chil", "ChildFactory"),
+        ("Unused", "current build of Unused"),
+        ("Nobody", "No built or verified contract has this name"),
+    ):
         search(page, text)
         page.wait_text(text, expected)
 

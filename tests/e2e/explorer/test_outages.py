@@ -192,7 +192,7 @@ def test_pending_delegation_shows_its_amount(page: Page, dev: Dev, home: str) ->
 def test_search_for_a_token_says_how_to_find_it(page: Page, home: str, text: str) -> None:
     load(page, home + "/")
     search(page, text)
-    page.wait_text("The search does not cover the names and symbols that tokens report. Enter the token's address")
+    page.wait_text("nor the names and symbols that tokens report. Enter the token's address")
 
 
 def test_validators_page_links_only_to_epochs_that_the_node_has(page: Page, dev: Dev, home: str) -> None:

@@ -86,7 +86,8 @@ function writeFailure(error, owners, sendAgain) {
 
 /**
  * Return the `element` of a function, `refresh`, which reads it again with one call at a time, and `follow`, which updates the
- * states of its transactions. `target` has the `app`, and the contract's `address`, `shard` and `owners`.
+ * states of its transactions. `hasQuery` tells whether it was read with its present arguments.
+ * `target` has the `app`, and the contract's `address`, `shard` and `owners`.
  */
 export function functionForm(target, entry) {
   const { app, address, shard } = target, { inputs, selector } = entry, draftKey = `${address} ${selector}`;
@@ -95,7 +96,7 @@ export function functionForm(target, entry) {
   const status = slot(h("div")), written = isRead(entry) ? null : writtenList(target, selector);
   const result = h("div", { class: "result", role: "status" }, status.element, written?.element);
   const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Query" : "Write");
-  let runs = 0, isRefreshing = false, isStale = false, account = app.session.address;
+  let runs = 0, isRefreshing = false, isStale = false, isQueried = false, account = app.session.address;
   /** Replace the result only if its text changes, so that a selection in it survives. */
   const show = (...parts) => {
     const content = h("div", null, parts);
@@ -104,6 +105,7 @@ export function functionForm(target, entry) {
   /** Remove a result that belongs to other arguments or another sender, and discard a read that is running. */
   const clear = () => {
     runs += 1;
+    isQueried = false;
     if (!button.disabled) show();
   };
   const follow = () => {
@@ -125,6 +127,7 @@ export function functionForm(target, entry) {
     try {
       const call = { to: address, data: selector + joined(inputs, fields.map((one) => one.read())) };
       if (!isRead(entry)) return await send({ ...call, value: hex(payment?.read() ?? 0n) }, isConfirmed);
+      isQueried = true;
       const parts = await read(target, entry, call);
       if (ownRun === runs) show(parts);
     } catch (error) {
@@ -141,14 +144,15 @@ export function functionForm(target, entry) {
     }
     isRefreshing = false;
   };
+  const hasQuery = () => isQueried;
   const submit = (event) => {
     event.preventDefault();
     if (!button.disabled) run();
   };
   const all = [...fields, payment].filter(Boolean), title = [abiName(entry.name), h("span", { class: "quiet" }, `(${visible(inputs.map(typeOf).join(", "))})`)];
   const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit, input: clear, click: ignoreRepeat, keydown: ignoreRepeat } };
-  if (isRead(entry) && !all.length) return { refresh, follow, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result, button) };
+  if (isRead(entry) && !all.length) return { refresh, follow, hasQuery, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result, button) };
   const element = withFolding(h("details", { class: "function" }, h("summary", null, h("span", { class: "mono" }, title), payment && [" ", pill("plain", "payable")]),
     h("form", attributes, all.map((one) => one.element), h("p", null, button), result)), draftKey);
-  return { refresh, follow, element };
+  return { refresh, follow, hasQuery, element };
 }

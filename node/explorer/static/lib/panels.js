@@ -19,7 +19,7 @@ export function guarded(load, { isQuiet = false } = {}) {
       status.set("", () => []);
     } catch (error) {
       if (!(error instanceof CallRefused || error instanceof Unreachable)) console.error(error);
-      status.set(`failed ${error.message}`, () => failure(error));
+      status.set(`failed ${error.message}`, () => failure(error, "The latest data could not be read."));
     }
   });
   return { element: status.element, update };

@@ -16,7 +16,7 @@ const NOTHING = "Nothing was found. A new transaction can take a moment to appea
 const NAMED_BY_USERS = "Anybody can verify a contract under any name, so compare the address.";
 const MORE_VERIFIED = "Not every verified contract could be checked, so enter more of the name, or search again.";
 const UNPLACED = "A contract with this name was verified before the node recorded addresses. Verify the contract again, to make it searchable.";
-const NO_SYMBOLS = "The search does not cover the names and symbols that tokens report. Enter the token's address, or open a holder's address to see its tokens.";
+const NO_SYMBOLS = "The search does not cover standard tokens, nor the names and symbols that tokens report. Enter the token's address, or open a holder's address to see its tokens.";
 const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message ID, or an address.";
 
 /** Make the search form navigate to its results. */
@@ -79,7 +79,7 @@ function listKnown({ names, contracts, isComplete, ranges }, text) {
   if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first. ${NO_SYMBOLS}` };
   if (!/^[a-z_$][\w$]*$/i.test(text)) return { matches, note: `${INVALID} ${NO_SYMBOLS}` };
   const remedy = `${records.compilers.length ? "verify it, " : ""}build the project, or pass its artifact with --abi PATH`;
-  return { matches, note: `No known contract has this name. ${NO_SYMBOLS} To find a contract by its name in the source code, ${remedy}.` };
+  return { matches, note: `No built or verified contract has this name. ${NO_SYMBOLS} To find a contract by its name in the source code, ${remedy}.` };
 }
 
 function byNumber({ network }, number) {

@@ -77,11 +77,12 @@ export async function contractView(app, address, shardText, startsWithSources = 
       : h("p", { class: "notice" }, holders.length ? `This address has no code on shard ${shard}, so choose another shard.` : "This address has no code on any shard.")));
     body.set(owners.map(({ id }) => id).join(), () => build(owners));
     const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, app.session.address]);
-    const due = state === lastRead ? [] : forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
+    const following = forms.map((form) => form.follow());
+    const getters = forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
+    const due = state === lastRead ? [] : forms.filter((form) => getters.includes(form) || form.hasQuery());
     lastRead = state;
     // A slow function must not delay the page, so the reads are not awaited. Neither is the lookup of the creator.
     creator.update();
-    const following = forms.map((form) => form.follow());
     for (const form of due) form.refresh();
     await Promise.all([sources.show(shard, layers), briefly(Promise.all(following))]);
   };

@@ -82,5 +82,7 @@ contract Meter {
 
     function isCaller(address account) external view returns (bool) { return account == msg.sender; }
 
+    function hasTicked(uint256 times) external view returns (bool) { return ticks >= times; }
+
     receive() external payable { tick(); }
 }

@@ -96,6 +96,15 @@ def test_coins_that_a_pending_transaction_needs_are_not_reported_in_wei(page: Pa
     assert "do not cover this transaction and your pending ones" in refusal(page)
 
 
+def test_result_of_a_query_follows_a_write(page: Page, network: Network) -> None:
+    open_meter(page, network)
+    mine_a_day_later(network)
+    submit(page, "hasTicked", {"times": "1"})
+    wait_result(page, "hasTicked", "false")
+    submit(page, "tick", {})
+    wait_result(page, "hasTicked", "true")
+
+
 def test_result_of_a_query_goes_when_its_arguments_or_its_sender_change(page: Page, network: Network) -> None:
     result = f"{form('isCaller')} .result"
     open_meter(page, network)
