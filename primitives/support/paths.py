@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 from primitives.errors import InvalidConfig
@@ -29,7 +28,15 @@ def setting_path(folder: Path, text: str) -> Path:
         expanded = Path(text).expanduser()
     except (RuntimeError, ValueError):
         return literal
-    if os.path.exists(literal) and os.path.realpath(literal) != os.path.realpath(expanded):
+    if _is_other_file(literal, expanded):
         problem = f"{text} stands for {expanded}, but {literal.absolute()} exists and may hold your data"
         raise InvalidConfig("", f"{problem}: write the full path of the one that you mean")
     return expanded
+
+
+def _is_other_file(path: Path, other: Path) -> bool:
+    """Return whether `path` exists and differs from `other`. A path that cannot be examined counts as missing."""
+    try:
+        return path.exists() and path.resolve() != other.resolve()
+    except (OSError, RuntimeError):
+        return False
