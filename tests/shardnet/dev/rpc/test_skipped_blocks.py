@@ -75,11 +75,13 @@ def request(dev: Dev, method: str, number: int, *, by_hash: bool) -> Any:
 def relative(dev: Dev, result: Any, number: int) -> Any:
     """Replace the numbers, times and hashes of block `number` and its neighbours by names. Equivalent results then become equal."""
     text = json.dumps(result)
-    for offset in (-1, 0, 1):
-        found = block(dev, number + offset)
+    blocks = {offset: block(dev, number + offset) for offset in (-1, 0, 1)}
+    # Hashes go first. After a word of zeros, the first digits of a hash could otherwise pass for a number.
+    for offset, found in blocks.items():
         digits = found["hash"][2:]
         # Stack words and error messages leave out leading zeros.
         text = text.replace(digits, f"<hash {offset}>").replace(digits.lstrip("0"), f"<hash {offset}>")
+    for offset, found in blocks.items():
         for name in ("number", "timestamp"):
             value = int(found[name], 16)
             text = text.replace(f"{value:064x}", f"<{name} {offset}>").replace(f'"{value:#x}"', f'"<{name} {offset}>"')
