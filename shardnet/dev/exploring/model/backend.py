@@ -7,7 +7,7 @@ from typing import Any, Protocol, cast
 from msgspec import structs
 
 from node.admission.impersonated import Impersonated
-from node.backend.values import BlockRef, Heads
+from node.backend.values import BlockRef, Heads, PoolCounts
 from node.executors.requests import calls, reads
 from node.executors.requests.base import Request, Result
 from primitives.errors import InvalidTransaction, TransactionReason
@@ -82,6 +82,9 @@ class ShardBackend:
 
     async def pooled_transaction(self, hash: bytes) -> None:
         return None
+
+    def pool_counts(self) -> PoolCounts:
+        return PoolCounts(pending=0, queued=0)
 
     async def pending_nonce(self, address: bytes) -> int:
         return (await self._account(address)).nonce
