@@ -166,7 +166,7 @@ def test_deliberately_dishonest_poster_keeps_posting_after_its_own_false_output(
     assert lab.contract.ask("count") == 2
 
 
-@pytest.mark.parametrize("lacks", ["batches are not settled yet", "coins for a bond"])
+@pytest.mark.parametrize("lacks", ["batches are not settled yet", "lacks the 1 coin for a bond"])
 def test_poster_spends_no_gas_while_it_lacks_the_bond_or_has_too_many_open_batches(lab, monkeypatch, lacks):
     """A deposit becomes overdue meanwhile. The promised blocks are abandoned only once posting is possible again."""
     poster = poster_of(lab)
