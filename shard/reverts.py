@@ -27,11 +27,18 @@ def revert_reason(output: bytes) -> str | None:
     """Return the text of a Solidity `Error(string)` or `Panic(uint256)`, or None for any other output."""
     try:
         if output[:4] == _ERROR_SELECTOR:
-            # Handwritten contracts may leave the text unpadded, which geth accepts.
-            return str(abi_decode(("string",), output[4:], strict=False)[0])
+            return _decode_text(output[4:])
         if output[:4] == _PANIC_SELECTOR:
             code = int(abi_decode(("uint256",), output[4:])[0])
             return _PANICS.get(code, f"unknown panic code: {code:#x}")
     except (DecodingError, UnicodeDecodeError, OverflowError):
         return None
     return None
+
+
+def _decode_text(encoded: bytes) -> str | None:
+    """Return an ABI-encoded string, or None if it is cut short. Handwritten contracts may leave it unpadded, which geth accepts."""
+    text: bytes = abi_decode(("bytes",), encoded, strict=False)[0]
+    offset = int.from_bytes(encoded[:32])
+    length = int.from_bytes(encoded[offset : offset + 32])
+    return text.decode() if len(text) == length else None
