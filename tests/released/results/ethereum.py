@@ -10,6 +10,8 @@ def tell(session: Session) -> None:
     session.log("eth_requestAccounts")
     session.log("eth_getAccount", account, "latest")
     session.log("eth_getAccountInfo", account, "latest")
+    header = session.log("eth_getHeaderByNumber", "latest")
+    session.log("eth_getHeaderByHash", header["hash"])
     session.log("eth_fillTransaction", {"from": account, "to": BOB, "value": "0x1"})
     session.log("eth_sendRawTransactionSync", session.sign(to=BOB))
     session.log("eth_getTransactionBySenderAndNonce", account, "0x0")
