@@ -43,7 +43,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
 from shard.database import MemoryDatabase
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of
-from shard.engine.interface import TransactionOutcome
+from shard.executor.blocks import records
 from shard.executor.blocks.terms import next_base_fee
 from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis, StoredLog, StoredTransaction
 from shard.executor.store.store import BlockStore
@@ -178,30 +178,6 @@ def _transactions(block: Any, receipts: list[Any]) -> tuple[StoredTransaction, .
     return tuple(stored)
 
 
-def _later_transactions(outcomes: list[TransactionOutcome]) -> tuple[StoredTransaction, ...]:
-    stored = []
-    first_log = 0
-    for outcome in outcomes:
-        stored.append(
-            StoredTransaction(
-                raw=outcome.raw,
-                hash=outcome.hash,
-                sender=outcome.sender,
-                to=outcome.to,
-                status=outcome.status,
-                gas_used=outcome.gas_used,
-                cumulative_gas_used=outcome.cumulative_gas_used,
-                effective_gas_price=big(outcome.effective_gas_price),
-                contract_address=outcome.contract_address,
-                first_log=first_log,
-                logs=tuple(StoredLog(log.address, log.topics, log.data) for log in outcome.logs),
-                logs_bloom=b"" if outcome.logs_bloom == EMPTY_BLOOM else outcome.logs_bloom,
-            )
-        )
-        first_log += len(outcome.logs)
-    return tuple(stored)
-
-
 def _stored(block_hash: bytes, header: ShardHeader, size: int, transactions: tuple[StoredTransaction, ...]) -> StoredBlock:
     result = BlockResult(
         hash=block_hash,
@@ -266,7 +242,7 @@ def build() -> Chain:
             header = _header(imported.header)
         else:
             outcomes = later_blocks.execute(plain, header, held.kv_store, genesis.parameters, lambda number: blocks[number].result.hash)
-            transactions = _later_transactions(outcomes)
+            transactions = records._transactions(tuple(outcomes))
             header = later_blocks.header_of(plain)
         block = _stored(keccak256(rlp.encode(plain[0])), header, len(raw), transactions)
         body = ShardBlock(block.result.header, (), tuple(t.raw for t in transactions)).encode()
