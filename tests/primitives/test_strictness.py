@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 from random import Random
 
+import msgspec
 import pytest
 from ssz import sedes
 
@@ -62,7 +63,7 @@ def mutations(data: bytes, chance: Random):
 def rebuilt(value):
     """Return a copy that has no cached encoding or root. Fail if any part of the value is mutable."""
     if isinstance(value, Container):
-        assert value.__dataclass_params__.frozen
+        assert (value.__struct_config__ if isinstance(value, msgspec.Struct) else value.__dataclass_params__).frozen
         return type(value)(**{name: rebuilt(getattr(value, name)) for name in value.sedes().names})
     assert type(value) in {tuple, int, bool, bytes}
     return tuple(map(rebuilt, value)) if isinstance(value, tuple) else value

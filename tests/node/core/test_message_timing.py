@@ -53,8 +53,8 @@ def told(seen):
 
 def test_each_message_step_is_timed_from_the_previous_step():
     node = Node()
-    queued = node.timings.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
-    assert told([queued]) == [("included", 1, 0.6)]
+    queued = node.timings.on_queued({b"\1" * 32: 300, b"\2" * 32: 400, b"\3" * 32: 300}, 900, Now(1_000, 1_001_000))
+    assert told(queued) == [("included", 2, 0.6), ("included", 1, 0.5)]
     assert node.block(SOURCE, 1_000, sent=3) == [("shard_final", 3, 0.1)]
     assert node.block(SOURCE, 1_500, sent=4) == [("shard_final", 1, 0.1)]
     assert node.block(BEACON, 2_000, sent=4) == [("crosslinked", 3, 0.9), ("crosslinked", 1, 0.4), ("beacon_final", 4, 0.1)]
@@ -68,7 +68,7 @@ def test_each_message_step_is_timed_from_the_previous_step():
 def test_timings_record_when_a_block_was_finalized_and_when_a_transaction_was_queued():
     node = Node()
     node.block(SOURCE, 1_000, sent=1)
-    node.timings.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
+    node.timings.on_queued({b"\1" * 32: 300}, 900, Now(1_000, 1_001_000))
     assert [node.timings.final_ms(*block) for block in ((SOURCE, 1), (SOURCE, 2), (BEACON, 1))] == [1_001_000, None, None]
     assert (node.timings.queued_ms(b"\1" * 32), node.timings.queued_ms(b"\2" * 32)) == (1_000_300, None)
 
@@ -104,7 +104,7 @@ def test_message_latency_is_measured_again_after_a_shard_reverts_blocks():
 
 
 def test_clock_going_backwards_gives_no_negative_duration():
-    assert told([MessageTimings().on_queued(b"\1" * 32, 900, 300, Now(1_000, 1_001_000))]) == [("included", 1, 0)]
+    assert told(MessageTimings().on_queued({b"\1" * 32: 900}, 300, Now(1_000, 1_001_000))) == [("included", 1, 0)]
 
 
 def test_bundle_arrival_time_is_kept_after_delivery():
@@ -124,7 +124,7 @@ def test_timing_records_are_bounded_and_evict_the_oldest(monkeypatch):
     node = Node()
     for n in (1, 2, 3):
         node.block(SOURCE, 1_000 * n, sent=n)
-        node.timings.on_queued(bytes([n]) * 32, n, n, node.now)
+        node.timings.on_queued({bytes([n]) * 32: n}, n, node.now)
     assert [node.timings.final_ms(SOURCE, n) for n in (1, 2, 3)] == [None, 1_002_000, 1_003_000]
     assert [node.timings.queued_ms(bytes([n]) * 32) for n in (1, 2, 3)] == [None, 1_000_002, 1_000_003]
 
