@@ -25,7 +25,7 @@ from shard.engine.encoding import bloom_of
 from shard.engine.reference import ReferenceEngine
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.reads import ShardReader
-from shard.executor.store.schema import StateReader, StoredBlock, StoredLog, StoredTransaction
+from shard.executor.store.schema import StateReader, StoredBlock, StoredTransaction
 from shard.results import BlockResult
 from shard.rollup.replay import replay
 from shard.views import Log, LogFilter, big
@@ -61,7 +61,7 @@ def _transaction(height: int, token: bytes) -> StoredTransaction:
         effective_gas_price=big(10**9),
         contract_address=None,
         first_log=0,
-        logs=(StoredLog(log.address, log.topics, log.data),),
+        logs=(log,),
         logs_bloom=bloom_of([log]),
     )
 

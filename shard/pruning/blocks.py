@@ -10,6 +10,7 @@ from shard.database.interface import prefix_end
 from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.store import schema
 from shard.executor.store.index import entries_of
+from shard.executor.store.pages import transaction_keys
 from shard.executor.store.skipped import range_key
 from shard.executor.store.store import BlockStore
 from shard.transactions.encoding import may_be_impersonated
@@ -49,7 +50,7 @@ def _content_keys(store: BlockStore, height: int, rules: Rules) -> list[bytes]:
     assert block_hash is not None, "a header outlives its block's content"
     transactions = tuple(store.transactions(block_hash))
     keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
-    keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
+    keys += transaction_keys(store.database, block_hash)
     keys += [b"I" + one.hash for one in transactions if not _is_repeated(store, one, block_hash, rules)]
     keys += [key for key, _ in entries_of(height, transactions)]
     keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]

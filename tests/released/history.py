@@ -1,7 +1,9 @@
 """The releases, and the files that record what each of them stored."""
 
+import io
 import json
 import subprocess
+import tarfile
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -57,6 +59,14 @@ def read_archive(name: str) -> bytes:
     if name in IN_HISTORY:
         return read_history("cat-file", "blob", f"{ARCHIVED_AT}:{path.relative_to(ROOT).as_posix()}")
     return path.read_bytes()
+
+
+def extract_source(release: str, folder: Path) -> Path:
+    """Write a release's source, without its tests, from the clone's history into `folder`. Return that folder."""
+    with tarfile.open(fileobj=io.BytesIO(read_history("archive", release, "--", ".", ":!tests"))) as files:
+        files.extraction_filter = getattr(tarfile, "data_filter", None)
+        files.extractall(folder)
+    return folder
 
 
 def read_history(*words: str) -> bytes:

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from primitives.hashing import keccak256
-from shard.executor.store.schema import StoredLog
 from shard.system import receipt_of_log
 from shard.views import Log
 from shardnet.client.adapters.carriers import carried_id
@@ -34,7 +33,7 @@ class UnrelayedMessages:
         self._sent: dict[bytes, _Sender] = {}
         self._relayed: set[bytes] = set()
 
-    def note_transaction(self, shard: int, logs: Sequence[StoredLog]) -> None:
+    def note_transaction(self, shard: int, logs: Sequence[Log]) -> None:
         """Read the logs of one transaction or delivery."""
         for log in logs:
             event = log.topics[:1]
@@ -54,12 +53,12 @@ class UnrelayedMessages:
             for name, address, shard in senders
         ]
 
-    def _note_sent(self, id: bytes, sender: _Sender, logs: Sequence[StoredLog]) -> None:
+    def _note_sent(self, id: bytes, sender: _Sender, logs: Sequence[Log]) -> None:
         if len(self._sent) < MESSAGES_MAX and not any(_is_carrier_of(sender, log) for log in logs):
             self._sent[id] = sender
 
 
-def _is_carrier_of(sender: _Sender, log: StoredLog) -> bool:
+def _is_carrier_of(sender: _Sender, log: Log) -> bool:
     """Return whether a log shows that `sender` is an adapter, which has passed its message to Outbox."""
     receipt = receipt_of_log(Log(log.address, log.topics, log.data), sender.shard)
     if receipt is None or receipt.sender != sender.address:

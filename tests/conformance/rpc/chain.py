@@ -45,7 +45,7 @@ from shard.database import MemoryDatabase
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of
 from shard.executor.blocks import records
 from shard.executor.blocks.terms import next_base_fee
-from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis, StoredLog, StoredTransaction
+from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis, StoredTransaction
 from shard.executor.store.store import BlockStore
 from shard.results import BlockResult
 from shard.views import Log, big
@@ -170,7 +170,7 @@ def _transactions(block: Any, receipts: list[Any]) -> tuple[StoredTransaction, .
                 effective_gas_price=big(price),
                 contract_address=created,
                 first_log=first,
-                logs=tuple(StoredLog(log.address, log.topics, log.data) for log in logs),
+                logs=tuple(logs),
                 logs_bloom=b"" if bloom == EMPTY_BLOOM else bloom,
             )
         )

@@ -24,7 +24,6 @@ from shard.executor.queries.block_simulation import BlockSimulator
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.executor.queries.tracing import BlockTracer
-from shard.executor.store.schema import STORE_VERSION, UPGRADED_STORE_VERSION
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.system import genesis_contracts
 from shard.views import CallRequest, NextBlock, TraceConfig, big
@@ -195,15 +194,3 @@ def test_upgrade_to_amsterdam_installs_the_missing_deployer_and_keeps_its_balanc
     chain.mine(12)
     account = engine.account(chain.state_root, DEPLOYER_ADDRESS)
     assert (engine.code(chain.state_root, DEPLOYER_ADDRESS), account.nonce, account.balance) == (DEPLOYER_CODE, 1, 7)
-
-
-def test_database_changes_its_format_with_the_first_final_upgraded_block():
-    chain = Chain()
-    chain.mine(GENESIS_VERSION)
-    built = chain.build(31)
-    assert chain.executor.store.genesis(chain.genesis, SHARD).version == STORE_VERSION
-    chain.executor.finalize(built.result.hash)
-    synced = make_executor(chain.genesis, shard=SHARD)
-    synced.chain.begin_at([chain.executor.latest])
-    for executor in (make_executor(chain.genesis, chain.executor.store.database, SHARD), synced):
-        assert executor.store.genesis(chain.genesis, SHARD).version == UPGRADED_STORE_VERSION

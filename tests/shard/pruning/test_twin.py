@@ -75,7 +75,7 @@ class Twins:
             if height >= pruned.store.begins:
                 assert pruned.store.body(block_hash) == twin.store.body(block_hash)
                 assert list(pruned.store.transactions(block_hash)) == list(twin.store.transactions(block_hash))
-        assert pruned.keys(b"C") == twin.keys(b"C"), "undelivered receipts stay"
+        assert pruned.keys(b"Q") == twin.keys(b"Q"), "undelivered receipts stay"
 
 
 @pytest.fixture(autouse=True)

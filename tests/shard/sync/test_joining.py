@@ -194,7 +194,7 @@ def test_sync_rejects_headers_or_summary_that_do_not_match_the_block(source):
 def test_synced_node_stores_undelivered_outgoing_receipts(source):
     executor = make_executor(source.genesis)
     page = source.executor.outgoing(1, 0, 64)
-    executor.store.put_channel(Bundle.decode(page.encode()), source.genesis.parameters.receipt_form)
+    executor.store.queues.put_downloaded(Bundle.decode(page.encode()), source.genesis.parameters.receipt_form)
     assert executor.outgoing(1, 2, 3) == source.executor.outgoing(1, 2, 3)
 
 

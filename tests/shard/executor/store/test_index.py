@@ -13,8 +13,8 @@ from shard.executor.queries.reads import ShardReader
 from shard.executor.store import log_search
 from shard.executor.store.index import EMITTER, PARTY, LogMatcher, entries_of, occurrences
 from shard.executor.store.log_search import places, places_in
-from shard.executor.store.schema import StoredLog, StoredTransaction
-from shard.views import LogFilter, LogView
+from shard.executor.store.schema import StoredTransaction
+from shard.views import Log, LogFilter, LogView
 from tests.shard.executor.support import LOGGER, address, build, make_executor, make_genesis, transfer
 
 GENESIS = make_genesis()
@@ -32,7 +32,7 @@ def interrupted():
 
 
 def transaction(logs, sender=ADDRESSES[0], to=ADDRESSES[1], contract=None):
-    stored = tuple(StoredLog(at, tuple(topics), b"") for at, topics in logs)
+    stored = tuple(Log(at, tuple(topics), b"") for at, topics in logs)
     return StoredTransaction(b"", b"", sender, to, 1, 0, 0, b"", contract, 0, stored, b"")
 
 

@@ -15,6 +15,7 @@ def test_cleanup_of_old_records_resumes_at_its_last_position_and_skips_no_keys(m
         executor.finalize(build(executor, [outbox_transfer(genesis, 0, nonce, 1)], view=nonce + 1).result.hash)
         executor.prune_outgoing(1, nonce)
     assert (schema.candidates_key(3), schema.candidates_key(4)) in ranges
-    assert (schema.channel_key(1, 4), schema.channel_key(1, 5)) in ranges
+    for key in (schema.channel_key, schema.channel_page_key):
+        assert (key(1, 4), key(1, 5)) in ranges
     assert not list(iterate(schema.candidates_key(0), schema.candidates_key(4)))
-    assert [key for key, _ in iterate(schema.channel_key(1, 0), schema.channel_key(1, 9))] == [schema.channel_key(1, 5)]
+    assert [key for key, _ in iterate(schema.channel_page_key(1, 0), schema.channel_page_key(1, 9))] == [schema.channel_page_key(1, 5)]
