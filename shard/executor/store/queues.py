@@ -30,7 +30,7 @@ def queue_items(outgoing: Iterable[StoredOutgoing]) -> list[Item]:
     for sent in outgoing:
         queues[sent.destination()].append(sent)
     pages = [queue[at : at + RECEIPTS_PER_PAGE] for queue in queues.values() for at in range(0, len(queue), RECEIPTS_PER_PAGE)]
-    return [(channel_page_key(page[0].destination(), page[0].nonce()), compress(page)) for page in pages]
+    return [(channel_page_key(page[0].destination(), page[0].nonce()), compress(_encode(page))) for page in pages]
 
 
 def single_keys(sent: Mapping[int, tuple[int, int]]) -> list[bytes]:
