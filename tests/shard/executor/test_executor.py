@@ -377,8 +377,9 @@ def test_outgoing_receipts_match_the_accumulator_and_are_pruned(executor):
     page = executor.outgoing(1, 1, 1)
     assert (page.first_nonce, len(page.receipts)) == (1, 1)
     executor.prune_outgoing(1, 2)
-    assert executor.outgoing(1, 1, 1) is None
     assert executor.outgoing(1, 2, 9).receipts == bundle.receipts[2:]
+    executor.prune_outgoing(1, 3)
+    assert executor.outgoing(1, 2, 1) is None
 
 
 def test_finalizing_a_block_prunes_competing_blocks_of_the_same_height(executor):

@@ -13,7 +13,7 @@ from shard.executor.queries import reads
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.history import AccountHistory
 from shard.executor.queries.reads import ShardReader
-from shard.executor.store import index, log_search, store, summaries
+from shard.executor.store import index, log_search, pages, store, summaries
 from shard.executor.store.summaries import BlockSummaries
 from shard.views import LogFilter, big
 from tests.shard.executor import support
@@ -68,7 +68,8 @@ def decoded(monkeypatch):
     """The number of items in each record or index entry that is decoded."""
     counts = []
     sizes = {
-        (store, "_transaction"): lambda _: 1,
+        (pages, "_transaction"): lambda _: 1,
+        (pages, "_page"): len,
         (store, "_block"): lambda block: len(block.result.transaction_hashes),
         (store, "_outgoing_list"): len,
         (index, "unpack"): len,
