@@ -81,3 +81,38 @@ def test_a_missing_child_is_named() -> None:
 def test_a_child_that_is_neither_a_hash_nor_a_node_is_refused(child: bytes) -> None:
     with pytest.raises(AssertionError, match="a node is a list"):
         branch_with(child).get(b"\x00")
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_trie_that_stays_loaded_or_is_partly_unloaded_writes_the_same_nodes_as_a_new_one(seed: int) -> None:
+    draw = random.Random(seed)
+    keys = [bytes(draw.choices(b"\x00\x01\x10\xff", k=3)) for _ in range(60)]
+    nodes: dict[bytes, bytes] = {}
+    kept = Trie(nodes.get)
+    root = EMPTY_TRIE_ROOT
+    for _ in range(20):
+        new = Trie(nodes.get, root)
+        for key in draw.choices(keys, k=draw.randrange(1, 20)):
+            value = draw.randbytes(draw.choice((0, 1, 40)))
+            kept.set(key, value)
+            new.set(key, value)
+        expected: dict[bytes, bytes] = {}
+        written: dict[bytes, bytes] = {}
+        root = new.commit(expected)
+        assert (kept.commit(written), written) == (root, expected)
+        nodes |= written
+        nodes_max = draw.choice((1, 4, 15, 1000))
+        kept.unload(nodes_max)
+        assert kept.loaded <= nodes_max
+
+
+def test_unloading_keeps_the_upper_levels() -> None:
+    nodes, root = stored({bytes([a, 0, 0, 0]) for a in range(256)})
+    reads: list[bytes] = []
+    trie = Trie(lambda key: reads.append(key) or nodes[key], root)
+    for _ in range(2):
+        reads.clear()
+        assert all(trie.get(bytes([a, 0, 0, 0])) for a in range(256))
+        assert trie.loaded == 1 + 16 + 256
+        trie.unload(100)
+    assert len(reads) == 256
