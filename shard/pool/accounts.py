@@ -36,6 +36,7 @@ class Entry:
         "account",
         "cost",
         "has_rival",
+        "is_queued",
         "nonce",
         "pooled",
         "postponed_ms",
@@ -55,6 +56,8 @@ class Entry:
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
         """Price used for eviction: the lowest price of this transaction and its sender's earlier ones, which must run first."""
+        self.is_queued = False
+        """True while the transaction is in `Ranks.queued` and `Ranks.expiry`."""
         self.queued_since_ms = pooled.arrived_ms
         self.postponed_ms: int | None = None
         """Time at which the transaction timed out in a block, if it has. From then on, only blocks with extra build time may select it."""
@@ -158,14 +161,17 @@ class Ranks:
 
     def queue(self, entry: Entry) -> None:
         """Record that `entry` waits behind a nonce gap."""
+        entry.is_queued = True
         arrival = entry.pooled.arrival
         self.queued.set(entry, (*entry.price, -arrival))
         self.expiry.set(entry, (entry.queued_since_ms, arrival))
 
     def unqueue(self, entry: Entry) -> None:
         """Record that `entry` no longer waits behind a nonce gap."""
-        self.queued.discard(entry)
-        self.expiry.discard(entry)
+        if entry.is_queued:
+            entry.is_queued = False
+            self.queued.discard(entry)
+            self.expiry.discard(entry)
 
     def postpone(self, entry: Entry, now_ms: int) -> None:
         """Record that `entry` has timed out."""
