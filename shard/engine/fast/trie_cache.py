@@ -13,7 +13,7 @@ from shard.engine.trie import Trie
 CACHED_TRIES_MAX = 256
 """Maximum number of cached tries. The one that was used least recently is evicted."""
 CACHED_NODES_MAX = 131_072
-"""Maximum number of nodes in all cached tries. Above it, each trie loses its lower levels. A node takes about 400 bytes."""
+"""Maximum number of nodes in all cached tries. Above it, each loses its lower levels. A leaf takes 200 bytes, a full branch 1.5 kB."""
 CACHED_NODES_MIN = 4096
 """The limit on cached nodes while a shard is idle."""
 NODES_PER_WRITE = 16
