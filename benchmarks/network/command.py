@@ -16,7 +16,7 @@ from rich.console import Console
 
 from benchmarks.cluster import running_cluster
 from benchmarks.load.command import PAIRS_MAX
-from benchmarks.network.loads import DEFAULT_NAMES, FLOOD, GAP_SECONDS, LATENCY, Load, make_loads
+from benchmarks.network.loads import CALL_FLOOD, DEFAULT_NAMES, FLOOD, GAP_SECONDS, LATENCY, Load, make_loads
 from benchmarks.network.measure import measure
 from benchmarks.network.report import OTHER, OURS, Pair, Run, make_tables, to_json
 from benchmarks.network.transactions import SignedStream, prepare, sign_load
@@ -48,7 +48,7 @@ class Side(NamedTuple):
 @click.command(
     epilog="Example: shardnet bench network single cross --against ../older/.venv/bin/shardnet", context_settings=CONTEXT_SETTINGS
 )
-@click.argument("names", nargs=-1, metavar="[LOAD]...", type=click.Choice([*DEFAULT_NAMES, FLOOD, LATENCY]))
+@click.argument("names", nargs=-1, metavar="[LOAD]...", type=click.Choice([*DEFAULT_NAMES, FLOOD, CALL_FLOOD, LATENCY]))
 @click.option("--against", type=PROGRAM, help="The shardnet command of another installation, which gets the same loads in turn.")
 @click.option("--rules", type=RULES, metavar="VERSION", default=NEWEST, show_default=True, help="Version of the protocol rules.")
 @click.option("--against-rules", type=RULES, metavar="VERSION", help="Compare with a network that follows this version of the rules.")
@@ -78,7 +78,7 @@ def network(
     """Measure CPU time, rate, failed transactions and lost views on four nodes with two shards.
 
     \b
-    LOAD, by default all but flood and latency:
+    LOAD, by default all but the floods and latency:
       idle        no transactions for 10 s
       lone        the latency of 10 transfers, each to a resting shard
       single      400 transfers to one node, singly, at 50 per second
@@ -86,6 +86,7 @@ def network(
       callback    400 calls to the other shard, with callbacks
       saturation  20,000 local transfers, as fast as they are mined
       flood       like saturation, but to the other shard
+      call-flood  10,000 calls with callbacks, as fast as they are mined
       latency     200 overlapping samples of each interval, without and with
                   steady traffic, at block times of 1 s and 0.25 s
 

@@ -14,6 +14,7 @@ NODES = Options().nodes
 SHARDS = Options().shards
 DEFAULT_NAMES = ("idle", "lone", "single", "cross", "callback", "saturation")
 FLOOD = "flood"
+CALL_FLOOD = "call-flood"
 LATENCY = "latency"
 LATENCY_BLOCK_TIMES_MS = (1000, 250)
 LATENCY_SAMPLES = 200
@@ -85,6 +86,7 @@ def make_loads(names: Collection[str], scale: float, gap_seconds: float) -> list
         Load("callback", at_once(Kind.CALLBACK, 400, 25), pending_max=100),
         Load("saturation", at_once(Kind.LOCAL, 20_000, 100)),
         Load(FLOOD, at_once(Kind.CROSS, 20_000, 100)),
+        Load(CALL_FLOOD, at_once(Kind.CALLBACK, 10_000, 100), pending_max=1000),
     ]
     latency = _latency_loads(scaled(LATENCY_SAMPLES), gap_seconds) if LATENCY in names else []
     return [*(load for load in light if load.name in names), *latency, *(load for load in heavy if load.name in names)]
