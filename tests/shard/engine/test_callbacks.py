@@ -401,8 +401,10 @@ def test_native_code_clears_a_pending_callback_exactly_as_the_outbox_contract_do
 
 
 def test_callback_data_is_the_abi_encoding_of_id_success_and_return_data():
-    said = Outcome(b"\7" * 32, True, b"\1\2")
-    assert callbacks.callback_data(said)[4:] == encode(("bytes32", "bool", "bytes"), (b"\7" * 32, True, b"\1\2"))
+    for success in (False, True):
+        for size in (0, 1, 31, 32, 33, 1024):
+            values = (b"\7" * 32, success, b"\1" * size)
+            assert callbacks.callback_data(Outcome(*values)) == callbacks.SELECTOR + encode(("bytes32", "bool", "bytes"), values)
 
 
 # -- the example of docs/reference/outbox.md
