@@ -7,6 +7,7 @@ quadratic time for deeply nested calls.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from operator import itemgetter
 
 from shard.views import Log
 
@@ -41,6 +42,10 @@ class Effects:
         self.touched |= other.touched
         self.destroyed |= other.destroyed
         self.refund += other.refund
+
+    def ordered_logs(self) -> tuple[Log, ...]:
+        """Return the logs in the order in which they were emitted."""
+        return tuple([log for _, log in sorted(self.logs, key=itemgetter(0))])
 
     def fail(self) -> None:
         """Discard the effects of a frame that has failed."""

@@ -28,7 +28,7 @@ class SupplyGuard:
         self.base_fees = 0
 
     def _sent_ever(self) -> int:
-        return system.sent_value(self._accounts.get_storage, self._shard_count)
+        return system.sent_value(self._accounts.storage_of(OUTBOX).get, self._shard_count)
 
     def refresh_sent(self) -> None:
         """Update the amount of wei that this block has sent to other chains. Call this after running code that may have sent some."""

@@ -29,7 +29,7 @@ def shard(request):
 def receipt_of(shard, outcome):
     receipt = system.receipt_of_log(outcome.logs[0], shard.shard)
     assert outcome.logs[0].topics[1] == receipt.identity(shard.parameters.receipt_form)
-    assert outcome.logs == (system.sent_log(receipt, shard.parameters.receipt_form),)
+    assert outcome.logs == (system.sent_log(receipt, receipt.identity(shard.parameters.receipt_form)),)
     return receipt
 
 

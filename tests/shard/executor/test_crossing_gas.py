@@ -93,7 +93,7 @@ def test_message_of_staking_earns_no_rebate():
 @pytest.mark.parametrize(("sender", "is_users"), [(MOVER, False), (STAKING, False), (OTHER, True)])
 def test_messages_of_system_contracts_are_not_a_users(sender, is_users):
     receipt = CrossShardReceipt(0, 1, 0, ReceiptKind.MOVE, sender, OTHER, 0, 0, 0, OTHER, b"")
-    assert system.has_user_message([system.sent_log(receipt, Chain().genesis.parameters.receipt_form)]) == is_users
+    assert system.has_user_message([system.sent_log(receipt, bytes(32))]) == is_users
 
 
 def test_rebate_does_not_lower_the_floor_for_call_data():

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from mmap import mmap
 from struct import Struct
 
-import msgspec
 from eth import exceptions
 from eth.exceptions import VMError
 
@@ -15,6 +14,7 @@ from shard.engine.native.machine.layout import WORD_BYTES
 from shard.engine.native.machine.records import LogEntry
 from shard.engine.native.machine.steps import Step
 from shard.engine.reference.creation import CodeTooLarge, InitCodeTooLarge
+from shard.engine.reference.inbound_call import Ending
 from shard.views import Log
 
 ERRORS: Mapping[int, type[VMError]] = {
@@ -37,21 +37,13 @@ _read_log_entry = LogEntry.layout(*LogEntry.FIELDS).unpack_from
 _READ_TOPICS = [Struct("32s" * count).unpack_from for count in range(5)]
 
 
-class Result(msgspec.Struct, gc=False):
-    """How an outermost frame has ended. Its changes are in the accounts. If it has failed, the caller must revert them."""
+class Result(Ending, gc=False):
+    """How an outermost frame has ended in the native interpreter."""
 
-    error: type[VMError] | None
-    output: bytes
-    gas_left: int
     spare_gas: int
     spilled_gas: int
     """State gas that was not paid from the reservoir."""
-    refund: int
-    logs: tuple[Log, ...]
     calls: tuple[Call, ...]
-    touched: list[bytes]
-    """Accounts that may be empty, and are then deleted (EIP-161)."""
-    destroyed: list[bytes]
 
 
 def read_logs(memory: mmap, at: int, end: int) -> tuple[Log, ...]:

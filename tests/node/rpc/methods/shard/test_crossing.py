@@ -130,7 +130,7 @@ def deliver_with(client, status, *logs):
 
 @pytest.mark.parametrize(("status", "outcome"), [(0, "refunded"), (1, "success")])
 async def test_refund_of_a_call_is_tracked_as_its_own_message(client, status, outcome):
-    deliver_with(client, status, sent_log(REFUND, FORM))
+    deliver_with(client, status, sent_log(REFUND, REFUND.identity(FORM)))
     client.shard.outgoing[REFUND_ID] = sent(REFUND, REFUND_ID, client.shard, 5, RECEIPT_ID)
     life = await life_of(client)
     assert (life["state"], life["outcome"], life["delivery"]["status"]) == ("delivered", outcome, hex(status))
@@ -165,7 +165,7 @@ async def test_cross_shard_status_reports_the_callback_of_a_call(client, status,
     unknown = {"callSucceeded": None, "returnData": None, "outcome": None, "block": None, "transactionHash": None}
     unknown |= {"error": None, "revertData": None, "revertReason": None, "noCode": False}
     assert (await life_of(client))["callback"] == {"gas": hex(50_000)} | unknown
-    deliver_with(client, 0, sent_log(RESULT, FORM))
+    deliver_with(client, 0, sent_log(RESULT, RESULT.identity(FORM)))
     client.shard.outgoing[RESULT_ID] = sent(RESULT, RESULT_ID, client.shard, 5, RECEIPT_ID)
     told = unknown | {"gas": hex(50_000), "callSucceeded": False, "returnData": "0x07070707"}
     assert (await life_of(client))["callback"] == told
@@ -184,7 +184,7 @@ async def test_status_of_a_malformed_result_message_shows_no_callback(client):
 
 async def test_message_sent_by_the_callee_is_not_reported_as_the_refund(client):
     own = replace(REFUND, sender=b"\xcc" * 20)
-    deliver_with(client, 1, sent_log(own, FORM))
+    deliver_with(client, 1, sent_log(own, own.identity(FORM)))
     assert (await life_of(client))["returned"] is None
 
 

@@ -21,7 +21,7 @@ def whole() -> Client:
     client = Client()
     source, destination = client.node.shards[1], client.shard
     source.outgoing[RECEIPT_ID] = sent(RECEIPT, RECEIPT_ID, source)
-    deliver_with(client, 0, sent_log(REFUND, FORM))
+    deliver_with(client, 0, sent_log(REFUND, REFUND.identity(FORM)))
     destination.outgoing[REFUND_ID] = sent(REFUND, REFUND_ID, destination, 5, RECEIPT_ID)
     source.receipts[REFUND_ID] = source.receipts[RECEIPT_ID]
     del source.receipts[RECEIPT_ID]
