@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -13,8 +15,9 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.client.abis.token_base import SENT_TO, TOKEN_BASE
 from shardnet.client.abis.tokens import token_contract
+from shardnet.client.api.views import read_numbers
 from shardnet.client.format import coins_text, show_coins, show_units
-from shardnet.client.logs import HistoryMissing, read_logs
+from shardnet.client.logs import HistoryMissing, Topics, read_logs
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient, suppress_unless_busy
 from shardnet.client.sender import BATCH_MAX
 
@@ -24,13 +27,16 @@ QUOTED_GAS_MAX = 5_000_000
 """A token may charge for this much gas in its message, and as much in its callback. The bundled NFTs use a tenth of it."""
 SEARCHED_BLOCKS_MAX = 100_000
 SEARCHED_TRANSFERS_MAX = 1_000
-"""A search for unsettled transfers covers this many of an owner's latest transfers to a shard, within `SEARCHED_BLOCKS_MAX`."""
+"""A search for unsettled transfers covers this many of an owner's latest transfers per destination, within `SEARCHED_BLOCKS_MAX`."""
 _TOKENS_ARRIVED = keccak256(b"shardnet.arrived")
 _PUSH1 = 0x60
 _PUSH32 = 0x7F
 _DECIMALS_MAX = 255
 _SHARED_VIEWS = ("balanceOf", "totalSupply", "decimals", "sent", "arrived", "returned")
 """The functions of the standard token that such a token has too, besides those of `TOKEN_BASE`."""
+
+Channel = tuple[int, int]
+"""A source shard and a destination shard."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +59,7 @@ class Unsettled:
     """A `sendAndCall` or `sendWithNotice` whose callback has not succeeded yet."""
 
     id: str
+    to_shard: int
     amount: int
     has_arrived: bool | None
     """The outcome if the callback has failed, so that the transfer waits for `settle`. None while the callback is still to come."""
@@ -72,16 +79,16 @@ class Token:
 
     def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
         """Call the token's view functions on a shard and return their results. Raise `UserError` if the token is not there."""
-        requests = [{"to": self.address, "data": "0x" + self.interface.call(each[0], each[1:]).hex()} for each in calls]
+        encoded = [self.interface.call(each[0], each[1:]) for each in calls]
         try:
-            results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
+            results = read_numbers(ShardClient(self._client, shard), self.address, encoded, block)
         except CallRefused as error:
             if error.code != REVERTED_CODE:
                 raise
             raise UserError(f"the contract at {self.address} on shard {shard} is not a token: check the address") from error
-        if any(len(result) != 66 for result in results):
+        if results is None:
             raise UserError(f"there is no token at {self.address} on shard {shard} yet: check the address, or wait for the next crosslink")
-        return [int(result, 16) for result in results]
+        return results
 
     def show(self, units: int) -> str:
         """Format an amount of units as whole tokens."""
@@ -203,12 +210,24 @@ class OwnToken(Token):
             position = end
         return bytes(masked)
 
-    def missing(self, owner: str, shard: int, to_shard: int, blocks: tuple[str, str] = ("latest", "latest")) -> int:
-        """Return the units of `owner`'s `sendTo` that are in flight or have failed. `blocks` are those to read on both shards."""
-        has_code = self.has_code(to_shard, blocks[1])
-        (arrived,) = self.read(to_shard, [("arrivedFrom", shard, owner)], blocks[1]) if has_code else (0,)
-        sent, returned = self.read(shard, [("sentBy", to_shard, owner), ("returnedTo", to_shard, owner)], blocks[0])
-        return sent - arrived - returned
+    def missing(self, owner: str, channels: Collection[Channel], blocks: Mapping[int, int] | None = None) -> dict[Channel, int]:
+        """Return the units of `owner`'s `sendTo` that are in flight or have failed, for those of `channels` that have any.
+
+        `blocks` has the height at which to read each shard. The default is its latest block.
+        """
+        tags = defaultdict(lambda: "latest", {shard: hex(block) for shard, block in (blocks or {}).items()})
+        amounts = dict.fromkeys(channels, 0)
+        for to_shard in sorted({to_shard for _, to_shard in channels}):
+            sources = [source for source, destination in channels if destination == to_shard]
+            if self.has_code(to_shard, tags[to_shard]):
+                arrived = self.read(to_shard, [("arrivedFrom", source, owner) for source in sources], tags[to_shard])
+                amounts |= {(source, to_shard): -amount for source, amount in zip(sources, arrived, strict=True)}
+        for shard in sorted({shard for shard, _ in channels}):
+            destinations = [destination for source, destination in channels if source == shard]
+            totals = self.read(shard, [(name, each, owner) for each in destinations for name in ("sentBy", "returnedTo")], tags[shard])
+            for destination, sent, returned in zip(destinations, totals[::2], totals[1::2], strict=True):
+                amounts[shard, destination] += sent - returned
+        return {channel: amount for channel, amount in amounts.items() if amount}
 
     def under_way(self, shard: int, to_shard: int) -> int:
         """Return the units of all owners that have left `shard` for `to_shard`, and have neither arrived nor come back."""
@@ -221,8 +240,8 @@ class OwnToken(Token):
         hooks = ("onTokensReceived", "onTokensAndCoinsReceived")
         return any(self.interface.call(hook, (0, self.address, 0, b""))[:4] in code for hook in hooks)
 
-    def unsettled(self, owner: str, shard: int, to_shard: int, block: int | None = None) -> tuple[list[Unsettled], bool]:
-        """Return `owner`'s unsettled transfers at `block` of `shard`, oldest first, and whether the search was complete."""
+    def unsettled(self, owner: str, shard: int, to_shards: Collection[int], block: int | None = None) -> tuple[list[Unsettled], bool]:
+        """Return `owner`'s unsettled transfers to `to_shards` at `block` of `shard`, oldest first, and whether the search was complete."""
         from shard.contracts import OUTBOX
 
         rpc = ShardClient(self._client, shard)
@@ -233,29 +252,30 @@ class OwnToken(Token):
             calls = [("eth_call", ({"to": address, "data": selector + each[2:]}, hex(last))) for each in ids]
             return [result for at in range(0, len(calls), BATCH_MAX) for result in rpc.batch(calls[at : at + BATCH_MAX])]
 
-        ids, is_complete = self._sent_ids(rpc, owner, to_shard, last)
+        newest_first, is_complete = self._latest_sent(rpc, owner, to_shards, last)
+        ids = list(reversed(newest_first))
         # The amount is the record's last word.
         records = zip(ids, view(self.address, "unsettled", ids), strict=True)
         amounts = {each: amount for each, record in records if (amount := int(record[2:][-64:] or "0", 16))}
         found = []
         for each, failure in zip(amounts, view("0x" + OUTBOX.hex(), "failedCallback", list(amounts)), strict=True):
             arrival = "0x" + keccak256(bytes.fromhex(each[2:]) + b"\x01" + _TOKENS_ARRIVED).hex()
-            found.append(Unsettled(each, amounts[each], failure == arrival if int(failure, 16) else None))
+            found.append(Unsettled(each, newest_first[each], amounts[each], failure == arrival if int(failure, 16) else None))
         return found, is_complete
 
-    def _sent_ids(self, rpc: ShardClient, owner: str, to_shard: int, last: int) -> tuple[list[str], bool]:
-        """Return the message ids of `owner`'s latest transfers up to block `last`, oldest first, and whether those are all."""
-        topics = [SENT_TO, None, f"0x{to_shard:064x}", f"0x{int(owner, 16):064x}"]
+    def _latest_sent(self, rpc: ShardClient, owner: str, to_shards: Collection[int], last: int) -> tuple[dict[str, int], bool]:
+        """Return the destination by message id of `owner`'s latest transfers up to block `last`, newest first, and whether that is all."""
+        topics: Topics = [SENT_TO, None, [f"0x{to_shard:064x}" for to_shard in to_shards], f"0x{int(owner, 16):064x}"]
         first = last + 1 - SEARCHED_BLOCKS_MAX
-        ids: list[str] = []
+        sent: dict[str, int] = {}
         try:
-            for log in read_logs(rpc, self.address, topics, first, last, newest_first=True):
-                if len(ids) == SEARCHED_TRANSFERS_MAX:
-                    return ids[::-1], False
-                ids.append(log["topics"][1])
+            for count, log in enumerate(read_logs(rpc, self.address, topics, first, last, newest_first=True)):
+                if count == SEARCHED_TRANSFERS_MAX * len(to_shards):
+                    return sent, False
+                sent[log["topics"][1]] = int(log["topics"][2], 16)
         except HistoryMissing:
-            return ids[::-1], False
-        return ids[::-1], first <= 0
+            return sent, False
+        return sent, first <= 0
 
 
 def open_token(client: Client, address: str, shard: int) -> Token:
@@ -270,7 +290,7 @@ def open_token(client: Client, address: str, shard: int) -> Token:
     return Token(client, address)
 
 
-def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:
+def in_flight(holdings: list[Holding]) -> dict[Channel, int]:
     """Return the tokens in transit between shards, as {(source, destination): amount}. Refunds on their way back are included."""
     amounts = {}
     for a in holdings:

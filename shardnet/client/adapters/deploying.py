@@ -11,7 +11,7 @@ from primitives.errors import UserError
 from shard.contracts import INBOX, INBOX_CONTRACT
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import AdapterBuild
-from shardnet.client.adapters.directory import default_address, find_adapters, read, satellite_addresses
+from shardnet.client.adapters.directory import default_address, find_adapters, read, read_by_shard, satellite_addresses
 from shardnet.client.advice import funding_advice
 from shardnet.client.api.network import get_shard_count
 from shardnet.client.calls import call_object, submit
@@ -61,7 +61,7 @@ def deploy_adapter(client: Client, build: AdapterBuild, sender: str, pool_wei: i
 
 def ids_of(rpc: ShardClient, address: str, shard_count: int) -> list[int]:
     """Return the id by which an adapter's standard names each shard."""
-    return [read(rpc, address, "idOf", shard) for shard in range(shard_count)]
+    return read_by_shard(rpc, address, "idOf", shard_count)
 
 
 def describe_adapter(build: AdapterBuild, address: str, ids: list[int]) -> dict[str, Any]:

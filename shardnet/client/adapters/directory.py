@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
@@ -14,6 +15,7 @@ from shard.contracts.artefacts import Artefact, created_address
 from shard.transactions.rlp import creation_address
 from shardnet.client.abis import Contract
 from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, AdapterBuild, adapter_builds, kit_contract
+from shardnet.client.api.views import read_numbers
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, ShardClient
 
@@ -73,15 +75,35 @@ def adapter_interface() -> Artefact:
 def read(rpc: ShardClient, address: str, function: str, *arguments: object, block: str = "latest", gas: int = READ_GAS) -> Any:
     """Call a function of IAdapter, and return its decoded result. Raise NotAnAdapter if it reverts or returns something else."""
     interface = adapter_interface()
-    try:
+    with _suppress_failure():
         output = rpc.call("eth_call", {"to": address, "gas": hex(gas), "data": "0x" + interface.call(function, arguments).hex()}, block)
         return interface.decode_result(function, len(arguments), bytes.fromhex(output[2:]))
+    raise _not_an_adapter(address, function)
+
+
+def read_by_shard(rpc: ShardClient, address: str, function: str, shard_count: int) -> list[int]:
+    """Return the number that a function of IAdapter returns for each shard. Raise NotAnAdapter as `read` does."""
+    calls = [adapter_interface().encode_call(function, shard) for shard in range(shard_count)]
+    with _suppress_failure():
+        if (numbers := read_numbers(rpc, address, calls, "latest", READ_GAS)) is not None:
+            return numbers
+    raise _not_an_adapter(address, function)
+
+
+@contextmanager
+def _suppress_failure() -> Iterator[None]:
+    """Leave the `with` block without an error if a contract fails, or returns something that cannot be decoded."""
+    try:
+        yield
     except CallRefused as error:
         if error.code != REVERTED_CODE and not any(words in error.message.lower() for words in ("revert", "out of gas", "invalid")):
             raise
     except (DecodingError, OverflowError, UnicodeDecodeError):
         pass
-    raise NotAnAdapter(f"{address} does not respond to {function} as an adapter does: check the address and the network")
+
+
+def _not_an_adapter(address: str, function: str) -> NotAnAdapter:
+    return NotAnAdapter(f"{address} does not respond to {function} as an adapter does: check the address and the network")
 
 
 def standard_of(rpc: ShardClient, address: str) -> str | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -16,7 +17,7 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 
 if TYPE_CHECKING:
-    from shardnet.client.token_contract import Token
+    from shardnet.client.token_contract import Channel, OwnToken, Token
 
 
 @click.command(epilog="Example: shardnet token balance 0x5FbDB2315678afecb367f032d93F642f64180aa3 0")
@@ -45,13 +46,13 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     total = sum(each.supply for each in holdings) + sum(transfers.values())
     everything, show = (total, asset.show) if isinstance(asset, OwnToken) else _expected_supply(client, asset, blocks)
     is_sound = total == everything and all(amount >= 0 for amount in transfers.values())
-    missing = {}
-    searches = {}
+    missing: dict[Channel, int] = {}
+    stranded: dict[Channel, int] = {}
+    incomplete: list[Channel] = []
     if isinstance(asset, OwnToken):
-        missing = {(a, b): own for a, b in transfers if (own := asset.missing(account, a, b, (hex(blocks[a]), hex(blocks[b]))))}
-        searches = {(a, b): asset.unsettled(account, a, b, blocks[a]) for a, b in transfers if transfers[a, b] > missing.get((a, b), 0)}
-    stranded = {ends: own for ends, (found, _) in searches.items() if (own := sum(e.amount for e in found if e.has_arrived is False))}
-    incomplete = [ends for ends, (_, is_complete) in searches.items() if not is_complete]
+        missing = asset.missing(account, transfers, dict(enumerate(blocks)))
+        unexplained = [channel for channel, amount in transfers.items() if amount > missing.get(channel, 0)]
+        stranded, incomplete = _search_stranded(asset, account, unexplained, blocks)
     if as_json:
         shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]
         sums: dict[str, object] = {"balance": str(sum(each.balance for each in holdings)), "total": str(total), "supply": str(everything)}
@@ -80,7 +81,22 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     return 0 if is_sound else 1
 
 
-def _by_channel(amounts: dict[tuple[int, int], int]) -> list[dict[str, object]]:
+def _search_stranded(asset: OwnToken, account: str, channels: list[Channel], blocks: list[int]) -> tuple[dict[Channel, int], list[Channel]]:
+    """Return the units of an account's failed transfers whose callback has failed too, and the channels whose search is incomplete."""
+    amounts = Counter[tuple[int, int]]()
+    incomplete = []
+    for shard in sorted({source for source, _ in channels}):
+        to_shards = [destination for source, destination in channels if source == shard]
+        found, is_complete = asset.unsettled(account, shard, to_shards, blocks[shard])
+        for each in found:
+            if each.has_arrived is False:
+                amounts[shard, each.to_shard] += each.amount
+        if not is_complete:
+            incomplete += [(shard, to_shard) for to_shard in to_shards]
+    return {channel: amounts[channel] for channel in channels if amounts[channel]}, incomplete
+
+
+def _by_channel(amounts: dict[Channel, int]) -> list[dict[str, object]]:
     return [{"from": source, "to": destination, "amount": str(amount)} for (source, destination), amount in amounts.items()]
 
 

@@ -58,11 +58,11 @@ def reclaim(
         remedy = "check the address; a standard token returns failed transfers by itself"
         raise UserError(f"there is no token with `reclaim` at {contract} on shard {shard}: {remedy}")
     owner = owner or str(load_account(key).address)
-    transfers, is_complete = asset.unsettled(owner, shard, to_shard)
+    transfers, is_complete = asset.unsettled(owner, shard, [to_shard])
     waiting = [each for each in transfers if each.has_arrived is not None]
     settled = [each for each in waiting if _settle(client, key, contract, shard, each.id, timeout, as_json)]
     (before,) = asset.read(shard, [("returnedTo", to_shard, owner)])
-    if asset.missing(owner, shard, to_shard):
+    if asset.missing(owner, [(shard, to_shard)]):
         fee = asset.quote(shard, to_shard, "quoteReclaim") * CALLBACK_QUOTE_PERCENT // 100
         through = SourceTransaction(bytes.fromhex(contract[2:]), fee, asset.interface.call("reclaim", (to_shard, owner)))
         wanted = TransactionRequest(

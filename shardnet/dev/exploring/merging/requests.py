@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from shard.contracts import INBOX, OUTBOX
 from shard.views import CallRequest, small
 from shardnet.client.adapters.directory import directory_address
+from shardnet.client.api.views import READER
 from shardnet.dev.exploring.merging.ledger import Ledger
 
 
@@ -28,7 +29,8 @@ def note_simulation(ledger: Ledger, call: CallRequest, balance: int, gas_max: in
     """Note an `eth_call` or a gas estimate. `balance` is that of its sender."""
     ledger.note_use(call.sender)
     ledger.note_use(call.to)
-    if call.overrides or call.authorizations:
+    # The program at `READER` is watched like any contract.
+    if any(each.address != READER for each in call.overrides) or call.authorizations:
         ledger.forgetting.remember_all("a step or check simulates a call with state overrides or authorizations")
     if cost := small(call.value) + (call.gas or gas_max) * small(call.gas_price):
         ledger.forgetting.note_spare((ledger.shard, call.sender), balance - cost)
