@@ -16,7 +16,6 @@ import click
 
 from primitives.errors import UserError
 from primitives.evm.proxies import DELEGATION_PREFIX
-from primitives.receipts import RECEIVE_GAS
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners, is_precompile
@@ -120,6 +119,8 @@ def _missing_contract(address: str, found: str, destination: str) -> UserError:
 
 def _as_call(client: Client, request: TransactionRequest, abis: Callable[[], Abis]) -> TransactionRequest:
     """Return a transfer to a contract as a call without data. Raise UserError if a simulation shows that the contract rejects it."""
+    from primitives.receipts import RECEIVE_GAS  # slow to import
+
     assert request.key is not None, "the faucet pays within a shard"
     gas_max = int(get_parameters(client).receipt_gas_max)
     call = Call(min(RECEIVE_GAS, gas_max), address_of(request.key).lower(), b"")
