@@ -48,6 +48,8 @@ class Case:
 
 
 SUGGESTED_TIP = Read("eth_maxPriorityFeePerGas", [], TIP_WEI)
+ANVIL_SUGGESTED_TIP = Read("eth_maxPriorityFeePerGas", [], 10**9)
+"""anvil never suggests less than 1 gwei."""
 
 
 def cases_of(chain: Chain) -> list[Case]:

@@ -23,8 +23,8 @@ HOLDER_BLOCKS = 10
 """Number of blocks that it takes to pay every holder once."""
 LATEST_TRANSACTIONS = 10
 """Size of the last block of a filled chain."""
-TIP_WEI = 2 * 10**9
-"""The tip of a coin transfer. It differs from the tip that servers suggest for an empty chain."""
+TIP_WEI = 5 * 10**8
+"""The tip of a coin transfer. It is below the tip for an empty chain, because shardnet suggests more only while blocks are full."""
 SUPPLY = 10**24
 
 

@@ -20,7 +20,7 @@ from benchmarks.load.request import ANVIL, GAS_LIMIT
 from benchmarks.load.stage import TIMEOUT_SECONDS
 from benchmarks.network.report import OTHER, OURS
 from benchmarks.paired.dev import other_command
-from benchmarks.reads.cases import CLIENTS, SUGGESTED_TIP, Case, cases_of
+from benchmarks.reads.cases import ANVIL_SUGGESTED_TIP, CLIENTS, SUGGESTED_TIP, Case, cases_of
 from benchmarks.reads.chain import Chain
 from benchmarks.reads.server import Server
 from benchmarks.statistics import PAIRS, Figure, show
@@ -87,10 +87,11 @@ def _tip_round(server: Server, chain: Chain) -> float:
     """
     for size in [0] * (TIP_BLOCKS - CROWDED_BLOCKS) + [2 * chain.block_size] * CROWDED_BLOCKS:
         chain.mine_coin_transfers(size)
+    read = ANVIL_SUGGESTED_TIP if server.name == ANVIL else SUGGESTED_TIP
     bursts = []
     for _ in range(TIP_BURSTS):
         chain.mine_coin_transfers(1)
-        bursts.append(server.measure([SUGGESTED_TIP] * CLIENTS, CLIENTS))
+        bursts.append(server.measure([read] * CLIENTS, CLIENTS))
     return mean(bursts)
 
 
