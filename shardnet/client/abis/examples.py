@@ -8,7 +8,7 @@ from pathlib import Path
 import shardnet
 from shardnet.client.abis.catalog import Abis
 from shardnet.client.abis.contracts import Contract
-from shardnet.client.abis.files import read_file
+from shardnet.client.abis.files import read_bundled
 
 _SHOP = "docs/examples/tickets/Tickets.json"
 
@@ -32,4 +32,4 @@ def _read_shop() -> Contract | None:
     package = Path(shardnet.__file__).parent
     # A wheel has a copy of the examples (setup.py).
     path = next((tree / _SHOP for tree in (package / "bundled", package.parent) if (tree / _SHOP).is_file()), None)
-    return None if path is None else read_file(path)[0]
+    return None if path is None else read_bundled(path)

@@ -101,6 +101,11 @@ def read_bounded(path: Path) -> bytes:
     return content
 
 
+def read_bundled(path: Path) -> Contract:
+    """Return the contract in one of shardnet's own artifacts. These are UTF-8, so their encoding need not be detected, which is slow."""
+    return contracts_in(parse_json(path.read_text(encoding="utf-8")), path)[0]
+
+
 def _with_code(path: Path, abi: object) -> dict[str, Any]:
     """Build an artifact from a plain ABI file. Add the bytecode from solc's matching `.bin` and `.bin-runtime` files, if any."""
     artifact: dict[str, Any] = {"abi": abi}

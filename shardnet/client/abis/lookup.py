@@ -12,7 +12,7 @@ from primitives.support.paths import setting_path
 from primitives.support.texts import printable
 from shard.contracts import library
 from shardnet.client.abis.contracts import Contract
-from shardnet.client.abis.files import DEFAULT_FOLDERS, BadAbiFile, candidate_files, read_file
+from shardnet.client.abis.files import DEFAULT_FOLDERS, BadAbiFile, candidate_files, read_bundled, read_file
 from shardnet.client.abis.formats import name_of
 from shardnet.client.abis.namesakes import combined
 
@@ -73,7 +73,7 @@ def _from_library(name: str, folder: Path) -> Contract:
     if _has_source(name, folder):
         raise NotDeployable(printable(f"{problem}: {remedy}"))
     if file := library.library_file(name):
-        return read_file(library.FOLDER / f"{file}.json")[0]
+        return read_bundled(library.FOLDER / f"{file}.json")
     advice = library.replacement_advice(name) or f"{remedy}, or choose from the contract library ({', '.join(library.FILES)})"
     raise NotDeployable(printable(f"{problem}: {advice}"))
 
