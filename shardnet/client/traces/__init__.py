@@ -1,7 +1,7 @@
 """Builds cross-shard call trees for `shardnet trace`, and for `shardnet send` with `--trace` or `--dry-run`.
 
 `mined.trace` takes a transaction hash or message id, gets the transaction and its messages from shard_getOutcome, and adds their calls
-and the `totals`. `simulated.simulation_tree` builds the same kind of tree from the result of shard_simulateTransaction. Both use
+from `replays`, and the `totals`. `simulated.simulation_tree` builds such a tree from the result of shard_simulateTransaction. Both use
 `calls.CallDecoder`, which identifies contracts and decodes call frames and logs with the project's ABIs. `names` tells contracts
 of the same name apart, and `places` and `blame` find the source lines of reverts.
 `waiting` waits until a tree is complete, and `rejected` builds the tree of a transaction that failed its gas estimate.

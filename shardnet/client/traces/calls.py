@@ -55,6 +55,8 @@ class Shared:
     delivered: dict[str, Delivered] = field(default_factory=dict)
     """The tree's cross-shard calls by id."""
     names: Names = field(default_factory=Names)
+    finders: dict[tuple[int, str], ContractFinder] = field(default_factory=dict)
+    """The finders by shard and block. Many messages of a tree call the same contracts in the same block."""
 
 
 class CallDecoder:
@@ -64,7 +66,7 @@ class CallDecoder:
         self._abis = abis
         self._delivered = shared.delivered
         self._names = shared.names
-        self._finder = ContractFinder(ShardClient(client, shard), abis, block)
+        self._finder = shared.finders.setdefault((shard, block), ContractFinder(ShardClient(client, shard), abis, block))
 
     def add_revert_lines(self, frame: Json, trace: Callable[[Json], Any]) -> None:
         """Store the source lines of each reverted call in its frame, if known. `trace(options)` reruns the call with a tracer."""
