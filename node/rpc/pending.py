@@ -6,7 +6,7 @@ from node.executors.requests.calls import PendingBlock, PendingCode
 from node.executors.requests.reads import Block, Code, Header, Outline
 from node.rpc.context import Context
 from node.rpc.errors import require_block
-from node.rpc.params.calls import parse_call, parse_numbers
+from node.rpc.params.calls import parse_call, parse_call_object, parse_numbers
 from node.rpc.params.forms import parse_block, parse_number_or_tag
 from primitives.headers import ShardHeader
 from shard.views import BlockOutline, BlockOverride, BlockSelector, BlockView, CallRequest, NextBlock, small
@@ -49,8 +49,8 @@ async def parse_call_at(
             # The price of a call with EIP-1559 fees depends on the base fee of its own block.
             request = parse_call(call, "argument 0", context.chain_id, ShardHeader.decode(header).base_fee_per_gas, overrides, block)
         return selector, request, None
-    assert isinstance(call, dict), "a parsed call is an object"
-    return selector, request, next_block(context, request.sender, parse_numbers(call, "argument 0").get("nonce"))
+    nonce = parse_numbers(parse_call_object(call, "argument 0"), "argument 0").get("nonce")
+    return selector, request, next_block(context, request.sender, nonce)
 
 
 async def read_code(context: Context, address: bytes, selector: BlockSelector, argument: object) -> bytes:

@@ -51,10 +51,10 @@ def respell_call(fields: dict[str, object], where: str) -> dict[str, object]:
     spelled: dict[str, object] = {}
     others: dict[str, str] = {}
     for name, field in fields.items():
-        plain = name.lower().replace("_", "")
-        proper = _CALL_FIELDS.get(plain, name)
         if field is None:
             continue
+        plain = name.lower().replace("_", "")
+        proper = _CALL_FIELDS.get(plain, name)
         if spelled.setdefault(proper, field) != field:
             raise invalid_params(f"invalid {where}: the field {proper} is given twice with different values, so give only one")
         if plain in _MISNAMED or plain in _MISPLACED:
@@ -82,14 +82,13 @@ def parse_call_object(value: object, where: str, *, is_simulation: bool = False)
 
 
 def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
-    """Parse the numeric fields of a call object. An empty string counts as absent, because form-based clients send that.
+    """Parse the numeric fields of a result of `parse_call_object`. An empty string counts as absent, because form-based clients send it.
 
     A rendered EIP-1559 transaction also has a `gasPrice`, and clients pass it on. So that field is dropped if it only repeats
     `maxFeePerGas`, or if `type` excludes it. In anvil's dialect, it takes the place of the other fee fields.
     """
-    value = respell_call(value, where)
-    given = {name: (value[name], bits) for name, bits in _CALL_NUMBERS.items() if value.get(name) not in (None, "")}
-    numbers = {name: parse_quantity(number, f"{where}, field {name}", bits) for name, (number, bits) in given.items()}
+    given = [name for name in _CALL_NUMBERS if name in value and value[name] != ""]
+    numbers = {name: parse_quantity(value[name], f"{where}, field {name}", _CALL_NUMBERS[name]) for name in given}
     if "gasPrice" in numbers and DIALECT.get() is Dialect.ANVIL:
         return {name: number for name, number in numbers.items() if name == "gasPrice" or name not in FEE_FIELDS}
     if "maxFeePerGas" in numbers and (numbers.get("gasPrice") == numbers["maxFeePerGas"] or value.get("type") in ("0x2", "0x4")):

@@ -96,7 +96,7 @@ class CrossShardEvents:
 
     def on_rollback(self, shard: int, height: int) -> None:
         """Drop the tracked receipts of a shard's undone blocks, which are those above `height`."""
-        for receipts in (self._sent[shard], *self._awaited.values(), self._for_beacon):
+        for receipts in filter(None, (self._sent[shard], *self._awaited.values(), self._for_beacon)):
             kept = [receipt for receipt in receipts if receipt.source != shard or receipt.block_number <= height]
             receipts.clear()
             receipts.extend(kept)

@@ -12,12 +12,15 @@ class RecentHashes:
 
     def __init__(self) -> None:
         self._hashes: dict[int, bytes] = {}
+        self._highest = 0
+        """No height is above this one."""
 
     def get(self, height: int) -> bytes | None:
         return self._hashes.get(height)
 
     def add(self, height: int, block_hash: bytes) -> None:
         self._hashes[height] = block_hash
+        self._highest = max(self._highest, height)
         if len(self._hashes) > BLOCK_HASHES_REMEMBERED_MAX:
             del self._hashes[next(iter(self._hashes))]
 
@@ -27,8 +30,12 @@ class RecentHashes:
 
     def undo(self, height: int) -> None:
         """Delete the hashes above `height`."""
-        for undone in [each for each in self._hashes if each > height]:
-            del self._hashes[undone]
+        # A test suite reverts a few blocks after each test, and that must not scan all hashes.
+        candidates = range(height + 1, self._highest + 1) if self._highest - height < len(self._hashes) else list(self._hashes)
+        for undone in candidates:
+            if undone > height:
+                self._hashes.pop(undone, None)
+        self._highest = min(self._highest, height)
 
     async def common_height(self, newest: int, read_hash: Callable[[int], Awaitable[bytes | None]]) -> int | None:
         """Return the height at which the seen blocks up to `newest` branch off the chain of `read_hash`, or None if they do not."""

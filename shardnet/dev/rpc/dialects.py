@@ -132,7 +132,7 @@ def _funded(call: Any, accounts: Any, wei: int) -> dict[str, Any]:
 
 def _cost_max(call: Any) -> int:
     """Return an amount in wei that pays for a valid call's value, and for any amount of gas."""
-    numbers = parse_numbers(call, "argument 0")
+    numbers = parse_numbers(parse_call_object(call, "argument 0"), "argument 0")
     return numbers.get("value", 0) + GAS_AND_TIME_LIMIT * numbers.get("gasPrice", numbers.get("maxFeePerGas", 0))
 
 

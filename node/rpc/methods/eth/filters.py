@@ -59,7 +59,7 @@ async def get_filter_changes(context: Context, arguments: list[object]) -> objec
     if filter_.criteria is None:
         return [data(found) for found in await filters.hashes(filter_)]
     changes = await filters.logs(filter_)
-    return await render_logs(changes.added, changes.removed)
+    return await render_logs([*changes.removed, *changes.added], len(changes.removed))
 
 
 @shard_method("eth_getFilterLogs(id) -> array", cost=Cost.HEAVY, forwarding=Forwarding.NEVER)
