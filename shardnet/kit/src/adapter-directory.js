@@ -2,6 +2,7 @@
 import { decodeFunctionResult, encodeFunctionData, toHex } from "viem";
 import { ADAPTERS, DIRECTORY, HOLD_SLOT, adapterAbi, adapterArtifacts, defaultAddress, directoryArtifact } from "./adapter-code.js";
 import { isRevert, rpc } from "./rpc.js";
+import { readNumbers } from "./views.js";
 
 /** The number of entries that the directory shows. */
 const LISTED_MAX = 64;
@@ -27,6 +28,14 @@ export async function readAdapter(client, address, functionName, args = [], { bl
   } catch {
     throw new NotAnAdapter(`${address} does not respond to ${functionName} as an adapter does: check the address and the network.`);
   }
+}
+
+/** Return the number of parts that an adapter has sent to each shard. All are 0 if the shard lacks the adapter. */
+export async function sentParts(client, address, shardCount) {
+  const callFor = (shard) => encodeFunctionData({ abi: adapterAbi, functionName: "sentParts", args: [shard] });
+  const calls = Array.from({ length: shardCount }, (_, shard) => callFor(shard));
+  const counts = await readNumbers(client, address, calls, READ_GAS).catch((error) => (isRevert(error) ? null : Promise.reject(error)));
+  return calls.map((_, shard) => Number(counts?.[shard] ?? 0));
 }
 
 /** Return the standard of the adapter at `address`, or null if there is no adapter. */

@@ -1,7 +1,7 @@
 // Holds, lists and runs the jobs of adapters.
 import { waitForTransactionReceipt, writeContract } from "viem/actions";
 import { DIRECTORY, HOLD_SLOT, adapterAbi } from "./adapter-code.js";
-import { findAdapters, ifNoAdapter, registered, setStorage } from "./adapter-directory.js";
+import { findAdapters, ifNoAdapter, registered, sentParts, setStorage } from "./adapter-directory.js";
 import { isLost } from "./carriers.js";
 import { jobMessage, undeliveredJob } from "./job-outcomes.js";
 import { pendingJobs, readJob, runGas } from "./job-records.js";
@@ -34,11 +34,15 @@ async function setHold(clients, isOn) {
 export async function jobs(clients, decoding = {}) {
   const listed = (await Promise.all(clients.map(findAdapters))).flat();
   const standards = new Map(listed.map(({ address, standard }) => [address, standard]));
+  const sent = new Map();
+  for (const adapter of standards.keys()) {
+    sent.set(adapter, await Promise.all(clients.map((client) => sentParts(client, adapter, clients.length))));
+  }
   const found = [];
   for (const destination of clients.keys()) {
     for (const [adapter, standard] of standards) {
       const sources = [...clients.keys()].filter((source) => source !== destination);
-      const lost = sources.map((source) => undelivered(clients, { adapter, source, destination }));
+      const lost = sources.map((source) => undelivered(clients, { adapter, source, destination }, sent.get(adapter)[source][destination]));
       const lists = await Promise.all([...lost, arrived(clients, destination, adapter, decoding)].map((each) => each.catch(ifNoAdapter([]))));
       found.push(...lists.flat().map((job) => ({ ...job, destination, standard, adapter })));
     }
@@ -56,8 +60,8 @@ async function arrived(clients, shard, adapter, decoding) {
   return found;
 }
 
-async function undelivered(clients, channel) {
-  const parts = await lostParts(clients, channel);
+async function undelivered(clients, channel, sent) {
+  const parts = await lostParts(clients, channel, sent);
   const firsts = parts.filter((part) => parts.find(({ id }) => id === part.id) === part);
   const unknown = { state: "undelivered", functionName: null, source: channel.source, app: null, gas: 0n, value: 0n, failures: 0 };
   return firsts.map(({ id, reason }) => ({ id, reason, ...unknown }));
@@ -82,7 +86,8 @@ export async function runJob(clients, job, { gas, account, timeoutMs, ...decodin
 
 /** Send the lost parts of a message again. Return the undelivered job if one is lost again, and otherwise null. */
 async function resend(clients, job, account, deadline, decoding) {
-  const parts = (await lostParts(clients, job)).filter(({ id }) => id === job.id);
+  const counts = await sentParts(clients[job.source], job.adapter, clients.length);
+  const parts = (await lostParts(clients, job, counts[job.destination])).filter(({ id }) => id === job.id);
   if (parts.some(({ data }) => !data)) throw new Error(`The node lacks the block that sent ${job.id}: use a node that keeps old blocks.`);
   for (const { data } of parts) {
     const receipt = await transact(clients[job.source], job.adapter, "resend", [job.destination, data], account, deadline.timeoutMs);

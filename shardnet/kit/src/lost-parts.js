@@ -10,12 +10,12 @@ const PARTS_CHECKED_MAX = 1024;
 const PAGE_PARTS = 64;
 
 /**
- * Return the parts that Outbox has delivered without effect. Each has the `id` of the standard's message, the `data` for `resend`, and
- * a `reason`. If the node lacks the source's block, `id` is that of the Outbox message, and `data` is null.
+ * Return those of the `sent` parts that Outbox has delivered without effect. Each has the `id` of the standard's message, the `data` for
+ * `resend`, and a `reason`. If the node lacks the source's block, `id` is that of the Outbox message, and `data` is null.
  */
-export async function lostParts(clients, channel) {
+export async function lostParts(clients, channel, sent) {
   const parts = [];
-  for (const number of await missingNumbers(clients, channel)) parts.push(await partIfLost(clients, channel, BigInt(number)));
+  for (const number of await missingNumbers(clients, channel, sent)) parts.push(await partIfLost(clients, channel, BigInt(number)));
   return parts.filter(Boolean);
 }
 
@@ -43,8 +43,7 @@ async function partIfLost(clients, channel, number) {
   return { id: carriedId(status) ?? carrier, data: status.data, reason: printable(reason) };
 }
 
-async function missingNumbers(clients, channel) {
-  const sent = Number(await readAdapter(clients[channel.source], channel.adapter, "sentParts", [channel.destination]));
+async function missingNumbers(clients, channel, sent) {
   const numbers = [];
   let start = 0;
   while (start < sent && numbers.length < PARTS_CHECKED_MAX) {

@@ -7,6 +7,7 @@ from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.adapters.directory import adapter_interface
+from shardnet.client.rpc import Client
 from shardnet.testing import Reverted
 from tests.shardnet.adapters.support import NOBODY, ON_BOTH_KINDS, STANDARDS, Mode, count, deliver_all, send, skip_next_delivery
 
@@ -217,3 +218,13 @@ def test_a_corrupted_shard_cannot_speak_for_another_one(network, adapter, record
     assert network.deliver_message(2, 1).error.name == "BadMessage"
     assert network.deliver_message(0, 1).success
     assert count(recorder, b"genuine") == 1
+
+
+def test_listing_jobs_makes_no_call_for_each_pair_of_shards(network, monkeypatch):
+    sent = []
+    batch = Client.batch_unguarded
+    monkeypatch.setattr(Client, "batch_unguarded", lambda self, calls, path: sent.extend(calls) or batch(self, calls, path))
+    assert network.jobs() == []
+    selector = adapter_interface().methods["sentParts"][0].hex()
+    reads = [arguments[0]["data"].count(selector) for method, arguments in sent if method == "eth_call"]
+    assert set(reads) == {0, len(network.shards)}
