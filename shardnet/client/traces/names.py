@@ -13,6 +13,7 @@ class Names:
 
     def __init__(self) -> None:
         self._addresses: dict[str, set[str]] = defaultdict(set)
+        self._abbreviations: dict[str, set[str]] = defaultdict(set)
         self._nodes: list[tuple[Node, Callable[[], Node]]] = []
 
     def label(self, name: str, address: str) -> str:
@@ -20,9 +21,10 @@ class Names:
         address = address.lower()
         namesakes = self._addresses[name]
         namesakes.add(address)
+        self._abbreviations[name].add(abbreviated(address))
         if len(namesakes) == 1:
             return name
-        is_distinct = len(set(map(abbreviated, namesakes))) == len(namesakes)
+        is_distinct = len(self._abbreviations[name]) == len(namesakes)
         return f"{name}@{abbreviated(address) if is_distinct else address}"
 
     def add(self, build: Callable[[], Node]) -> Node:

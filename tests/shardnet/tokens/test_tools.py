@@ -13,7 +13,7 @@ from shardnet.client import token_contract
 from shardnet.client.abis import Abis
 from shardnet.client.abis.publishing import abi_document
 from shardnet.client.abis.token_base import TOKEN_BASE
-from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import TransactionTracker
 from shardnet.testing import read_artifact
@@ -73,6 +73,34 @@ def test_balance_names_and_reclaim_settles_transfers_whose_callback_failed(world
     assert "has 0.000000000000000005 of the token back" in output
     assert world.held(0, alice) == SUPPLY - 7
     assert shardnet(reclaim).startswith("nothing to reclaim")
+
+
+def test_balance_makes_as_many_requests_for_one_destination_as_for_all(held, shardnet, monkeypatch):
+    def report():
+        """Return the JSON of the command, and the number of its requests with `eth_call` to the shard that the tokens have left."""
+        methods.clear()
+        return json.loads(shardnet(f"token balance {held.token.address} 0 --json")), methods.count("eth_call")
+
+    def lose_tokens(to_shard):
+        held.token.on[0].write.sendAndCall(to_shard, held.receiver, to_shard, b"", 100_000, 0, alice, value=FEE)
+        held.token.on[0].write.sendTo(to_shard, alice, 10 * to_shard, value=FEE)
+        held.deliver(f"0>{to_shard} skip", f"{to_shard}>0 skip", f"0>{to_shard} skip")
+
+    def counted(self, calls, path):
+        methods.extend(method for method, _ in calls[:1] if path == "/shard/0")
+        return batch(self, calls, path)
+
+    alice = held.network.accounts[0]
+    methods = []
+    batch = Client.batch_unguarded
+    monkeypatch.setattr(Client, "batch_unguarded", counted)
+    lose_tokens(1)
+    _, calls_for_one = report()
+    lose_tokens(2)
+    found, calls_for_all = report()
+    assert found["missing"] == [{"from": 0, "to": 1, "amount": "10"}, {"from": 0, "to": 2, "amount": "20"}]
+    assert found["unsettled"] == [{"from": 0, "to": 1, "amount": "1"}, {"from": 0, "to": 2, "amount": "2"}]
+    assert calls_for_all == calls_for_one
 
 
 def test_reclaim_does_not_call_a_pending_transfer_arrived(held, shardnet):
