@@ -20,7 +20,7 @@ _END = 50
 _REVERT = 54
 """The offsets of the three JUMPDEST instructions."""
 _DUP2, _DUP3, _DUP4, _DUP5 = range(Op.DUP1 + 1, Op.DUP1 + 5)
-_PROGRAM = bytes((
+_PROGRAM = (
     # The input is the contract's address, and then the size and the data of each call. The stack starts with: output size, input offset.
     Op.PUSH0, Op.PUSH1, 32,
     Op.JUMPDEST, Op.CALLDATASIZE, _DUP2, Op.LT, Op.ISZERO, Op.PUSH1, _END, Op.JUMPI,
@@ -35,7 +35,7 @@ _PROGRAM = bytes((
     Op.SWAP1, Op.PUSH1, 32, Op.ADD, Op.SWAP1, Op.PUSH1, _LOOP, Op.JUMP,
     Op.JUMPDEST, Op.POP, Op.PUSH0, Op.RETURN,
     Op.JUMPDEST, Op.PUSH0, Op.PUSH0, Op.REVERT,
-))  # fmt: skip
+)  # fmt: skip
 
 
 def read_numbers(rpc: ShardClient, address: str, calls: Sequence[bytes], block: str, gas: int | None = None) -> list[int] | None:
@@ -48,7 +48,7 @@ def read_numbers(rpc: ShardClient, address: str, calls: Sequence[bytes], block: 
     query = {"to": reader, "data": "0x" + b"".join(parts).hex()}
     if gas is not None:
         query["gas"] = hex(gas)
-    output = bytes.fromhex(rpc.call("eth_call", query, block, {reader: {"code": "0x" + _PROGRAM.hex()}})[2:])
+    output = bytes.fromhex(rpc.call("eth_call", query, block, {reader: {"code": "0x" + bytes(_PROGRAM).hex()}})[2:])
     if len(output) != _WORD_BYTES * len(calls):
         return None
     return [int.from_bytes(output[at : at + _WORD_BYTES]) for at in range(0, len(output), _WORD_BYTES)]

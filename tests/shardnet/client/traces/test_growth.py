@@ -92,4 +92,4 @@ def test_a_failing_function_reverts_the_whole_read(network: Network, address: st
 def test_the_kit_has_the_same_program() -> None:
     source = (ROOT / "shardnet/kit/src/views.js").read_text()
     assert f'READER = "0x{views.READER.hex()}"' in source
-    assert f'PROGRAM = "0x{views._PROGRAM.hex()}"' in source
+    assert f'PROGRAM = "0x{bytes(views._PROGRAM).hex()}"' in source
