@@ -36,6 +36,21 @@ contract JobsTest is Support {
         for (uint256 i; i < rest.length; i++) cheats.assertEq(rest[i].id, ids[i + 1]);
     }
 
+    function test_twiceAsManyHeldJobsTakeAboutTwiceTheMemory() external {
+        uint256[2] memory sizes;
+        for (uint256 round; round < 2; round++) {
+            holdJobs();
+            for (uint256 i; i < 15 << round; i++) send(1, abi.encode(round, i));
+            uint256 size;
+            assembly { size := mload(0x40) }
+            relay();
+            releaseJobs();
+            assembly { size := sub(mload(0x40), size) }
+            sizes[round] = size;
+        }
+        cheats.assertLt(sizes[1], sizes[0] * 21 / 10);
+    }
+
     function test_aFailedJobKeepsItsCoinsUntilARetry() external {
         allowFailedJobs(true);
         setMode(Recorder.Mode.Revert);

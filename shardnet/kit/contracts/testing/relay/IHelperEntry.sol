@@ -16,7 +16,10 @@ interface IHelperEntry {
     function shardnetStoreNetwork(bytes calldata network) external payable;
     function shardnetWrittenSlots(bytes32[] memory known) external payable returns (bytes32[] memory);
     function shardnetFirstSnapshot() external payable returns (uint256);
-    function shardnetSwitchTo(uint32 shard, uint256 target, bytes32[] memory known) external payable returns (uint256, bytes32[] memory);
+    function shardnetSwitchTo(uint32 shard, uint256 target, bytes32[] memory known, uint256 first, uint256 end)
+        external
+        payable
+        returns (uint256, bytes32[] memory);
     function shardnetSentLogs(Log[] memory logs, uint256 shardCount, uint256 wanted) external payable returns (Log[] memory);
     function shardnetStore(address account, bytes32 slot, bytes32 value) external payable;
     function shardnetExplainDealtTokens(address account) external payable;
