@@ -11,6 +11,7 @@ interface OtherSnapshots {
     function revertToAndDelete(uint256 id) external returns (bool);
     function revertToStateAndDelete(uint256 id) external returns (bool);
     function clearMockedCalls() external;
+    function prank(address sender) external;
 }
 
 /// A snapshot holds all shards, the selected one, and the messages in flight.
@@ -24,6 +25,23 @@ contract SnapshotsTest is ShardTest {
 
     function setUp() external {
         startShards(3);
+    }
+
+    function relayAndRevert() external {
+        relay();
+        revert("undone");
+    }
+
+    function test_revertOfAPrankedCallToTheTestKeepsAllShards() external {
+        OUTBOX.transfer{value: 1}(1, BOB);
+        relay();
+        OUTBOX.transfer{value: 2}(1, BOB);
+        relay(0);
+        other.prank(BOB);
+        try this.relayAndRevert() {} catch Error(string memory reason) { cheats.assertEq(bytes(reason).length, bytes("undone").length); }
+        cheats.assertEq(relay().length, 1);
+        selectShard(1);
+        cheats.assertEq(BOB.balance, 3);
     }
 
     /// Send, select, relay, take snapshots and revert to any of them, in a drawn order.
