@@ -240,8 +240,11 @@ class OwnToken(Token):
         hooks = ("onTokensReceived", "onTokensAndCoinsReceived")
         return any(self.interface.call(hook, (0, self.address, 0, b""))[:4] in code for hook in hooks)
 
-    def unsettled(self, owner: str, shard: int, to_shards: Collection[int], block: int | None = None) -> tuple[list[Unsettled], bool]:
-        """Return `owner`'s unsettled transfers to `to_shards` at `block` of `shard`, oldest first, and whether the search was complete."""
+    def unsettled(self, owner: str, shard: int, to_shards: Collection[int], block: int | None = None) -> tuple[list[Unsettled], list[int]]:
+        """Return `owner`'s unsettled transfers to `to_shards` at `block` of `shard`, and the destinations whose search was incomplete.
+
+        The transfers to each destination come oldest first.
+        """
         from shard.contracts import OUTBOX
 
         rpc = ShardClient(self._client, shard)
@@ -252,27 +255,28 @@ class OwnToken(Token):
             calls = [("eth_call", ({"to": address, "data": selector + each[2:]}, hex(last))) for each in ids]
             return [result for at in range(0, len(calls), BATCH_MAX) for result in rpc.batch(calls[at : at + BATCH_MAX])]
 
-        newest_first, is_complete = self._latest_sent(rpc, owner, to_shards, last)
-        ids = list(reversed(newest_first))
+        searches = {to_shard: self._latest_sent(rpc, owner, to_shard, last) for to_shard in to_shards}
+        destinations = {each: to_shard for to_shard, (newest_first, _) in searches.items() for each in reversed(newest_first)}
+        ids = list(destinations)
         # The amount is the record's last word.
         records = zip(ids, view(self.address, "unsettled", ids), strict=True)
         amounts = {each: amount for each, record in records if (amount := int(record[2:][-64:] or "0", 16))}
         found = []
         for each, failure in zip(amounts, view("0x" + OUTBOX.hex(), "failedCallback", list(amounts)), strict=True):
             arrival = "0x" + keccak256(bytes.fromhex(each[2:]) + b"\x01" + _TOKENS_ARRIVED).hex()
-            found.append(Unsettled(each, newest_first[each], amounts[each], failure == arrival if int(failure, 16) else None))
-        return found, is_complete
+            found.append(Unsettled(each, destinations[each], amounts[each], failure == arrival if int(failure, 16) else None))
+        return found, [to_shard for to_shard, (_, is_complete) in searches.items() if not is_complete]
 
-    def _latest_sent(self, rpc: ShardClient, owner: str, to_shards: Collection[int], last: int) -> tuple[dict[str, int], bool]:
-        """Return the destination by message id of `owner`'s latest transfers up to block `last`, newest first, and whether that is all."""
-        topics: Topics = [SENT_TO, None, [f"0x{to_shard:064x}" for to_shard in to_shards], f"0x{int(owner, 16):064x}"]
+    def _latest_sent(self, rpc: ShardClient, owner: str, to_shard: int, last: int) -> tuple[list[str], bool]:
+        """Return the message ids of `owner`'s latest transfers up to block `last`, newest first, and whether that is all."""
+        topics: Topics = [SENT_TO, None, f"0x{to_shard:064x}", f"0x{int(owner, 16):064x}"]
         first = last + 1 - SEARCHED_BLOCKS_MAX
-        sent: dict[str, int] = {}
+        sent: list[str] = []
         try:
-            for count, log in enumerate(read_logs(rpc, self.address, topics, first, last, newest_first=True)):
-                if count == SEARCHED_TRANSFERS_MAX * len(to_shards):
+            for log in read_logs(rpc, self.address, topics, first, last, newest_first=True):
+                if len(sent) == SEARCHED_TRANSFERS_MAX:
                     return sent, False
-                sent[log["topics"][1]] = int(log["topics"][2], 16)
+                sent.append(log["topics"][1])
         except HistoryMissing:
             return sent, False
         return sent, first <= 0

@@ -44,9 +44,9 @@ class Replays:
         block = receipt["blockHash"]
         key = block, json.dumps(options)
         replayed = self._replayed[key]
-        if key not in self._tried and replayed >= REPLAYS_MIN and replayed >= REPLAYS_PER_TRACE * self._size_of(shard, block):
-            self._tried.add(key)
-            with suppress(UserError), handling(UserError):  # The whole trace may be too large or too slow for the node.
+        with suppress(UserError), handling(UserError):  # The whole trace may be too large or too slow for the node.
+            if key not in self._tried and replayed >= REPLAYS_MIN and replayed >= REPLAYS_PER_TRACE * self._size_of(shard, block):
+                self._tried.add(key)
                 self._add(key, rpc.call("debug_traceBlockByHash", block, options) or [])
         if (encoded := self._cached.get((*key, receipt["transactionHash"]))) is not None:
             return json.loads(encoded)

@@ -60,7 +60,7 @@ class UnrelayedMessages:
 
 def _is_carrier_of(sender: _Sender, log: Log) -> bool:
     """Return whether a log shows that `sender` is an adapter, which has passed its message to Outbox."""
-    receipt = receipt_of_log(Log(log.address, log.topics, log.data), sender.shard)
+    receipt = receipt_of_log(log, sender.shard)
     if receipt is None or receipt.sender != sender.address:
         return False
     return carried_id(receipt.sender.hex(), receipt.to.hex(), receipt.data) is not None

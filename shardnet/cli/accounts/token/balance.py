@@ -87,12 +87,11 @@ def _search_stranded(asset: OwnToken, account: str, channels: list[Channel], blo
     incomplete = []
     for shard in sorted({source for source, _ in channels}):
         to_shards = [destination for source, destination in channels if source == shard]
-        found, is_complete = asset.unsettled(account, shard, to_shards, blocks[shard])
+        found, cut_short = asset.unsettled(account, shard, to_shards, blocks[shard])
         for each in found:
             if each.has_arrived is False:
                 amounts[shard, each.to_shard] += each.amount
-        if not is_complete:
-            incomplete += [(shard, to_shard) for to_shard in to_shards]
+        incomplete += [(shard, to_shard) for to_shard in cut_short]
     return {channel: amounts[channel] for channel in channels if amounts[channel]}, incomplete
 
 

@@ -58,7 +58,7 @@ def reclaim(
         remedy = "check the address; a standard token returns failed transfers by itself"
         raise UserError(f"there is no token with `reclaim` at {contract} on shard {shard}: {remedy}")
     owner = owner or str(load_account(key).address)
-    transfers, is_complete = asset.unsettled(owner, shard, [to_shard])
+    transfers, cut_short = asset.unsettled(owner, shard, [to_shard])
     waiting = [each for each in transfers if each.has_arrived is not None]
     settled = [each for each in waiting if _settle(client, key, contract, shard, each.id, timeout, as_json)]
     (before,) = asset.read(shard, [("returnedTo", to_shard, owner)])
@@ -73,7 +73,7 @@ def reclaim(
     amount += sum(each.amount for each in settled if not each.has_arrived)
     pending = sum(each.amount for each in transfers if each.has_arrived is None)
     # Transfers beyond the search hold no tokens if none are under way at all.
-    is_complete = is_complete or not asset.under_way(shard, to_shard)
+    is_complete = not cut_short or not asset.under_way(shard, to_shard)
     if as_json:
         outcome = {"amount": str(amount), "settled": [each.id for each in settled], "pending": str(pending), "complete": is_complete}
         print_json({"step": "reclaimed", "owner": owner, "shard": shard, **outcome})
