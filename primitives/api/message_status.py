@@ -35,7 +35,7 @@ class MessageStatus(CrossShardMessage, kw_only=True):
     crosslink: MessageCrosslink | None
     """The step on the beacon chain. It is null before the crosslink, and if the node lacks that beacon block."""
     bundle: Moment | None
-    """When this node had received and verified the message. It is null until then, and if the node does not run the destination."""
+    """When this node had received and verified the message. It is null until then, after a restart, and without the destination shard."""
     delivery: Delivery | None
     """The step on the destination. It is null before the delivery, and if no reachable node has that block any more."""
     returned: MessageStatus | None
