@@ -32,7 +32,7 @@ contract SnapshotsTest is ShardTest {
         revert("undone");
     }
 
-    function test_revertOfAPrankedCallToTheTestKeepsAllShards() external {
+    function test_notIsolated_revertOfAPrankedCallToTheTestKeepsAllShards() external {
         OUTBOX.transfer{value: 1}(1, BOB);
         relay();
         OUTBOX.transfer{value: 2}(1, BOB);
