@@ -7,7 +7,7 @@ from collections import Counter
 
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shard.executor.store.store import BlockStore
+from shard.executor.store.queues import OutgoingQueues
 from shardnet.simulator.workload import sign
 from tests.simulation.cluster import Cluster
 
@@ -32,7 +32,7 @@ def test_receipt_is_read_once_per_node_and_rarely_encoded_or_decoded(monkeypatch
     generated = CrossShardReceipt.codec().encode.__globals__
     monkeypatch.setitem(generated, "pack", counted("encodings", generated["pack"]))
     monkeypatch.setitem(generated, "unpack", counted("decodings", generated["unpack"]))
-    monkeypatch.setattr(BlockStore, "channel", counted("reads", BlockStore.channel, len))
+    monkeypatch.setattr(OutgoingQueues, "read", counted("reads", OutgoingQueues.read, len))
     transfer = OUTBOX_CONTRACT.encode_call("transfer", 1, b"\x77" * 20)
     for number in range(RECEIPTS):
         nonce, user = divmod(number, len(world.users))
