@@ -1,4 +1,4 @@
-"""Messages of the greeting protocol, which two nodes speak when they connect (docs/decisions/recovery.md).
+"""Messages of the greeting protocol, which two nodes speak when they connect (docs/contributing/decisions/recovery.md).
 
 It has its own protocol name, so that a peer can do without it, as an observer in another language may. The encoding is that of
 `p2p.messages`.

@@ -1,4 +1,4 @@
-"""Proves that a JSON-RPC request comes from the holder of a node's key (docs/decisions/upgrades.md#the-operators-requests).
+"""Proves that a JSON-RPC request comes from the holder of a node's key (docs/contributing/decisions/upgrades.md#the-operators-requests).
 
 The node issues a challenge. The operator authenticates it together with the method and its arguments, so a proof fits only one request.
 A challenge is an expiry time with a tag, which only the node can compute. The node therefore stores nothing for strangers who ask for one.

@@ -1,4 +1,4 @@
-"""Remembers which gossip messages have arrived, without a time limit (docs/decisions/peer-network.md).
+"""Remembers which gossip messages have arrived, without a time limit (docs/contributing/decisions/peer-network.md).
 
 A message's id is its author followed by a sequence number, and an author counts up by one. So one bit per message is enough. Pages of
 bits record each author's latest numbers exactly. An evicted page leaves only a range of numbers behind, all of which count as seen.

@@ -1,4 +1,4 @@
-"""How long a transfer may take, and when it counts as slow (docs/decisions/slow-links.md).
+"""How long a transfer may take, and when it counts as slow (docs/contributing/decisions/slow-links.md).
 
 The adapter, the core, the driver and the simulator share these rules.
 """

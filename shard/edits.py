@@ -1,4 +1,4 @@
-"""Account edits, which let a developer change the state between two blocks (docs/decisions/development-controls.md).
+"""Account edits, which let a developer change the state between two blocks (docs/contributing/decisions/development-controls.md).
 
 The next block includes the edits, so that other nodes can apply them too. This is allowed only if `Parameters.has_edits` is true.
 Edits are stored at the end of `ShardBlock.transactions`, but they run before the block, use no gas, and have no index or receipt.

@@ -1,4 +1,4 @@
-"""Failures that a developer forces on a message (docs/decisions/explore.md).
+"""Failures that a developer forces on a message (docs/contributing/decisions/explore.md).
 
 An edit marks the message in the developer account's storage. So every later execution of its block, such as a trace, fails it too.
 """

@@ -2,7 +2,7 @@
 
 An operation is a transaction from the developer account to itself, with an ABI-encoded call as its data. Nobody has that account's key, so
 operations are unsigned, and valid only if genesis enables `developer_controls`. Setting a balance moves the difference from or to the
-developer account, so that no wei is created (docs/decisions/development-controls.md).
+developer account, so that no wei is created (docs/contributing/decisions/development-controls.md).
 """
 
 from __future__ import annotations

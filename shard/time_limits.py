@@ -1,4 +1,7 @@
-"""Time limits for executing one transaction. They are node policy, not validity rules (docs/decisions/slow-transactions.md)."""
+"""Time limits for executing one transaction. They are node policy, not validity rules.
+
+See docs/contributing/decisions/slow-transactions.md.
+"""
 
 from __future__ import annotations
 

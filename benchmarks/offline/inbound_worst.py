@@ -1,7 +1,7 @@
 """Measures the worst-case seconds per million gas, using deliberately slow programs delivered as cross-shard calls.
 
 The block's gas limit for inbound calls and the gas factors of precompiles are derived from it.
-See docs/decisions/slow-transactions.md.
+See docs/contributing/decisions/slow-transactions.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Measures the worst-case time that a shard needs to replay a rollup block, from which `replay_gas` is derived.
 
-The reasoning is in docs/decisions/rollups.md.
+The reasoning is in docs/contributing/decisions/rollups.md.
 """
 
 from __future__ import annotations

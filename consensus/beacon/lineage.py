@@ -1,4 +1,4 @@
-"""Light-client proofs of the beacon committees since genesis (docs/decisions/bridges.md).
+"""Light-client proofs of the beacon committees since genesis (docs/contributing/decisions/bridges.md).
 
 The genesis file names the first committee. The last block of each committee (its "boundary" block) names the next committee.
 From rules version 2 on, a proof may skip a committee change if only the voting weights changed. The verifier then keeps the weights from

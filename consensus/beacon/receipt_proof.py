@@ -1,4 +1,4 @@
-"""Proof that a cross-shard receipt was sent and is final, verifiable from the genesis file (docs/decisions/bridges.md).
+"""Proof that a cross-shard receipt was sent and is final, verifiable from the genesis file (docs/contributing/decisions/bridges.md).
 
 The proof has three steps. The receipt is part of the running hash ("accumulator") of sent receipts in a crosslink. That crosslink is in a
 finalized beacon block. The committee that finalized the block descends from the genesis committee.

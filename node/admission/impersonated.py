@@ -1,4 +1,4 @@
-"""Account impersonation on a development chain (docs/decisions/development-controls.md)."""
+"""Account impersonation on a development chain (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

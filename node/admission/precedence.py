@@ -1,4 +1,4 @@
-"""Makes the admission of a backlog wait for consensus (docs/decisions/overload.md).
+"""Makes the admission of a backlog wait for consensus (docs/contributing/decisions/overload.md).
 
 A vote passes through many tasks, and trio has no priorities. If a large batch ran between any two of them, the vote would be late.
 """

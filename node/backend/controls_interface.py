@@ -1,4 +1,4 @@
-"""The interface through which JSON-RPC controls a development chain (docs/decisions/development-controls.md)."""
+"""The interface through which JSON-RPC controls a development chain (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ _CHAIN_PREFIX_BYTES = 5
 
 
 class ReceiptProofs:
-    """Builds finality proofs for receipts sent by locally hosted shards (docs/decisions/bridges.md)."""
+    """Builds finality proofs for receipts sent by locally hosted shards (docs/contributing/decisions/bridges.md)."""
 
     def __init__(self, core: Core, links: Mapping[int, Executor], store: NodeStore) -> None:
         self._core = core

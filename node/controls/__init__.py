@@ -1,4 +1,4 @@
-"""Controls of a development chain: mining, time, account edits and snapshots (docs/decisions/development-controls.md).
+"""Controls of a development chain: mining, time, account edits and snapshots (docs/contributing/decisions/development-controls.md).
 
 The controls work only if genesis enables them and one node holds all validators. The module `controls` implements the commands.
 `runner` runs them one at a time, mines blocks and moves the clock.

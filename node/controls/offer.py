@@ -1,4 +1,4 @@
-"""Decides whether a node serves the development controls that its genesis allows (docs/decisions/development-controls.md)."""
+"""Decides whether a node serves the development controls that its genesis allows (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Takes and restores snapshots of a running development chain (docs/decisions/development-controls.md)."""
+"""Takes and restores snapshots of a running development chain (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

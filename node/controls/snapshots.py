@@ -1,4 +1,4 @@
-"""Crash-safe copying and restoring of a node's closed databases (docs/decisions/development-controls.md).
+"""Crash-safe copying and restoring of a node's closed databases (docs/contributing/decisions/development-controls.md).
 
 LevelDB's immutable files are hard-linked, so a snapshot costs only the data written since. A revert is atomic: after a crash, either it has
 not happened, or `Snapshots.finish` completes it at the next start. The data folder holds:

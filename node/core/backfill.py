@@ -1,4 +1,4 @@
-"""Fetches the beacon blocks that a checkpoint skipped, when a shard needs them (docs/decisions/catching-up.md).
+"""Fetches the beacon blocks that a checkpoint skipped, when a shard needs them (docs/contributing/decisions/catching-up.md).
 
 A shard needs data from the beacon state after a block. So the node replays the blocks from its own state before the checkpoint. If peers
 have pruned those, it starts from an older checkpoint. Blocks are verified as in range sync.

@@ -1,4 +1,4 @@
-"""Decides whether a node runs all validators of its network (docs/decisions/staking.md).
+"""Decides whether a node runs all validators of its network (docs/contributing/decisions/staking.md).
 
 A deposit alone changes nothing: a validator that has never voted has a negligible weight and no seat, so it builds no blocks. Committees
 are known an epoch ahead. A node therefore learns from its own final blocks that it shares the chains, before another node can extend them.

@@ -1,4 +1,4 @@
-"""The node's clock, whose wall time a developer can shift (docs/decisions/development-controls.md)."""
+"""The node's clock, whose wall time a developer can shift (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tries peers in turn, and asks another one too while a request is overdue (docs/decisions/slow-links.md).
+"""Tries peers in turn, and asks another one too while a request is overdue (docs/contributing/decisions/slow-links.md).
 
 A request that makes progress outlasts its timeout. Its peer may be dripping bytes, so another peer gets a *duplicate*. Its time comes from
 `p2p.transfers.duplicate_wait`. A peer gets none while it is already serving a duplicate or an overdue request. `node.core.sync.fetch` has

@@ -1,4 +1,4 @@
-"""Reads what the databases of a stopped node hold, without writing a record (docs/decisions/recovery.md)."""
+"""Reads what the databases of a stopped node hold, without writing a record (docs/contributing/decisions/recovery.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Fetches the undelivered outgoing receipts that a shard's database lacks after a state sync (docs/decisions/catching-up.md).
+"""Fetches the undelivered outgoing receipts that a shard's database lacks after a state sync (docs/contributing/decisions/catching-up.md).
 
 Nothing records that receipts are missing. The database is compared with the beacon chain whenever the node starts to follow a shard.
 """

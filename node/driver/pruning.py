@@ -1,4 +1,4 @@
-"""Runs pruning in order: saves a checkpoint, prunes each shard's database, then the node's store (docs/decisions/storage.md).
+"""Runs pruning in order: saves a checkpoint, prunes each shard's database, then the node's store (docs/contributing/decisions/storage.md).
 
 The daemon, `shardnet prune` and the simulator all run this module.
 """

@@ -1,4 +1,6 @@
-"""Downloads a newer state beside a shard's database, and decides whether it replaces that database (docs/decisions/catching-up.md).
+"""Downloads a newer state beside a shard's database, and decides whether it replaces that database.
+
+See docs/contributing/decisions/catching-up.md.
 
 The core follows the shard on the old database throughout, and keeps requesting ranges of blocks. While those do not arrive, the old
 database must not delay the download: a timeout does not stop it, and the node does not read gossip that it cannot use.

@@ -1,4 +1,4 @@
-"""Notices that the node's store was replaced by an older copy, or is gone (docs/decisions/recovery.md).
+"""Notices that the node's store was replaced by an older copy, or is gone (docs/contributing/decisions/recovery.md).
 
 The store counts its synced writes, and a record beside its folder repeats the count. A store that is behind the record has lost votes.
 """

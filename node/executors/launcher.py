@@ -1,4 +1,4 @@
-"""Starts the first executors of a node by forking, so that the EVM is imported only once (docs/decisions/dev.md).
+"""Starts the first executors of a node by forking, so that the EVM is imported only once (docs/contributing/decisions/dev.md).
 
 The launcher is a single-threaded helper process. It imports the executor's modules during node startup, and then forks the executors.
 The node then kills the launcher and becomes the executors' parent. Only Linux allows this. On other systems, or if the launcher fails,

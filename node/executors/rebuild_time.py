@@ -1,4 +1,4 @@
-"""Keeps the time that compact storage takes to read old states from counting against a batch (docs/decisions/storage.md)."""
+"""Keeps the time that compact storage takes to read old states from counting against a batch (docs/contributing/decisions/storage.md)."""
 
 from __future__ import annotations
 

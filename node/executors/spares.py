@@ -1,4 +1,4 @@
-"""Idle executor processes for the state downloads of a node that was away for long (docs/decisions/catching-up.md)."""
+"""Idle executor processes for the state downloads of a node that was away for long (docs/contributing/decisions/catching-up.md)."""
 
 from __future__ import annotations
 

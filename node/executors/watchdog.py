@@ -1,4 +1,4 @@
-"""Tells a hung executor from a slow one (docs/decisions/timeouts.md).
+"""Tells a hung executor from a slow one (docs/contributing/decisions/timeouts.md).
 
 A late response proves nothing, so the watchdog asks the operating system about the threads that owe it. They are working while one of them
 uses processor time, waits for a processor or waits for the disk. An executor is hung if they do none of that for long, or if they

@@ -1,4 +1,4 @@
-"""Keeps a starting node from voting while another node votes with its keys (docs/decisions/recovery.md).
+"""Keeps a starting node from voting while another node votes with its keys (docs/contributing/decisions/recovery.md).
 
 The node sends a random challenge to its peers, who pass it on to whoever runs those validators. Only a running holder of a key can sign
 it, so no recorded message can silence a validator.

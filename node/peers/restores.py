@@ -2,7 +2,7 @@
 
 Blocks, votes and certificates that a restore has undone still have valid signatures. So a restored node listens only to peers that
 have the same restore id. They do the same, which makes the gossip that they relay safe too
-(docs/decisions/recovery.md).
+(docs/contributing/decisions/recovery.md).
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""The public test accounts for which a node signs, so that the explorer can send without a wallet (docs/decisions/explorer.md).
+"""The public test accounts for which a node signs, so that the explorer can send without a wallet.
+
+See docs/contributing/decisions/explorer.md.
 
 Everybody knows these ten keys, so signing with them gives a client nothing that it could not do alone. This module reads no other key.
 """

@@ -1,4 +1,4 @@
-"""An encrypted connection after its Noise handshake (docs/decisions/engines.md).
+"""An encrypted connection after its Noise handshake (docs/contributing/decisions/engines.md).
 
 libp2p passes each packet through six layers, which take locks and yield to the event loop several times. Most packets hold one vote, so
 that overhead exceeds the cipher's cost by far. This channel uses the socket directly, and waits only if the socket is not ready.

@@ -1,4 +1,4 @@
-"""Logs why this node refuses or drops peers, at a bounded rate (docs/decisions/peer-network.md).
+"""Logs why this node refuses or drops peers, at a bounded rate (docs/contributing/decisions/peer-network.md).
 
 A line holds no text that a peer has chosen: only its id in base58, its socket's IP address, and our own words.
 """

@@ -1,4 +1,4 @@
-"""libp2p's GossipSub router, without the parts that block, leak memory or trust a peer (docs/decisions/peer-network.md)."""
+"""libp2p's GossipSub router, without the parts that block, leak memory or trust a peer (docs/contributing/decisions/peer-network.md)."""
 
 from __future__ import annotations
 

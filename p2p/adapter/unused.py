@@ -1,4 +1,4 @@
-"""Keeps the parts of libp2p that the adapter never uses from being imported (docs/decisions/dev.md).
+"""Keeps the parts of libp2p that the adapter never uses from being imported (docs/contributing/decisions/dev.md).
 
 libp2p imports all its transports and discovery services, with libraries such as aioquic, httpx and zeroconf. That is most of its import
 time. Two of those libraries, fastecdsa and miniupnpc, need a compiler, so installations may omit them.

@@ -14,7 +14,7 @@ class PrecompileSpec(NamedTuple):
     inbound_factor: int
     """Gas multiplier in cross-shard calls.
 
-    Inbound calls are mandatory and have no timeout, so gas must bound their time (docs/decisions/slow-transactions.md).
+    Inbound calls are mandatory and have no timeout, so gas must bound their time (docs/contributing/decisions/slow-transactions.md).
     """
     variant: str | None = None
     """The name of the implementation, if a fork has changed the contract's price or behaviour."""

@@ -1,4 +1,4 @@
-"""Resolves a proxy to its implementations, for the node and for its clients (docs/decisions/explorer.md).
+"""Resolves a proxy to its implementations, for the node and for its clients (docs/contributing/decisions/explorer.md).
 
 `resolve` does no I/O. It yields reads as Ethereum's standard JSON-RPC calls, and its caller adds the block and performs them. So it works
 with any node, at any block. The result is only what the contract's code and storage claim: a contract can pose as a proxy of any other.

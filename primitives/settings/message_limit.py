@@ -18,7 +18,7 @@ DEFAULTS_TEXT = f"{WIDE_MESSAGES}, or {MESSAGES_PER_BLOCK} before protocol versi
 LIMIT_HINT = f"the limit follows from the network's {OPTION}"
 """A remark for users, who may not run the network."""
 SAFE_MESSAGES_MIN = 240
-"""The lowest limit that a block's required deliveries cannot exceed (docs/decisions/overload.md#required-deliveries)."""
+"""The lowest limit that a block's required deliveries cannot exceed (docs/contributing/decisions/overload.md#required-deliveries)."""
 
 
 def check_messages(count: int | None) -> int | None:

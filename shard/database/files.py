@@ -1,4 +1,4 @@
-"""Checks the files of a LevelDB folder without changing them (docs/decisions/recovery.md).
+"""Checks the files of a LevelDB folder without changing them (docs/contributing/decisions/recovery.md).
 
 LevelDB trusts whatever files it finds. It opens without a deleted or truncated write-ahead log, and it deletes every table that an older
 or missing MANIFEST does not list. So a folder must pass these checks before LevelDB opens it.

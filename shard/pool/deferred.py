@@ -1,4 +1,4 @@
-"""Tracks the senders that wait for room in Outbox, and gives turns to large transactions (docs/decisions/overload.md).
+"""Tracks the senders that wait for room in Outbox, and gives turns to large transactions (docs/contributing/decisions/overload.md).
 
 Small messages with higher tips, or deliveries, could take some of every block's Outbox, so that a large transaction would never fit.
 Their senders therefore wait in a *line*. In every second block of this node, the first of the line runs before all others.

@@ -1,4 +1,4 @@
-"""Recognizes floods of one endless call (docs/decisions/slow-transactions.md#floods).
+"""Recognizes floods of one endless call (docs/contributing/decisions/slow-transactions.md#floods).
 
 A call that proves too slow gets a *verdict*. Once `FLOOD_COPIES_MIN` copies of it have waited together, every copy is a *repeat*.
 """

@@ -1,4 +1,4 @@
-"""Decides the order in which long views run slow transactions (docs/decisions/slow-transactions.md#floods).
+"""Decides the order in which long views run slow transactions (docs/contributing/decisions/slow-transactions.md#floods).
 
 Senders wait in a *line*, each with its next transaction. The newest runs first, but the oldest is never passed over twice in a row.
 So a transaction with `n` senders ahead of it runs first within `2 * (n + 1)` long views of this node, whatever arrives later.

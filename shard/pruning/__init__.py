@@ -1,4 +1,4 @@
-"""Removes a shard's old blocks and states from its database, in small steps between blocks (docs/decisions/storage.md).
+"""Removes a shard's old blocks and states from its database, in small steps between blocks (docs/contributing/decisions/storage.md).
 
 The entry point is `shard.pruning.pruner.Pruner`. Each pruning round picks the newest block to remove, called the *pruning base*. The
 `states` module deletes the trie nodes that only states before that block need. The `blocks` module deletes the old blocks.

@@ -1,4 +1,4 @@
-"""Encodes signed transactions, and the unsigned ones of impersonated accounts (docs/decisions/development-controls.md)."""
+"""Encodes signed transactions, and the unsigned ones of impersonated accounts (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

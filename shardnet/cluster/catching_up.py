@@ -1,7 +1,7 @@
 """Follows nodes that catch up, so that a command which waits for them times out only without progress.
 
 A growing height alone is no progress, because a node may follow its peers forever and never become ready. So each kind of progress leads
-to a goal, and can occur only a finite number of times (docs/decisions/timeouts.md).
+to a goal, and can occur only a finite number of times (docs/contributing/decisions/timeouts.md).
 """
 
 from __future__ import annotations

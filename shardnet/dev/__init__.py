@@ -1,4 +1,4 @@
-"""`shardnet dev`: all chains in one process, for developing and testing applications (docs/decisions/dev.md).
+"""`shardnet dev`: all chains in one process, for developing and testing applications (docs/contributing/decisions/dev.md).
 
 It runs the regular node's state machine (the core) with in-memory storage and no peers. Rules, state roots and signatures are real, so a
 regular node can replay its blocks.

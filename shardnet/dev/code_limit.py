@@ -1,4 +1,4 @@
-"""Gives the hard forks of `dev` another size limit for code (docs/decisions/development-controls.md).
+"""Gives the hard forks of `dev` another size limit for code (docs/contributing/decisions/development-controls.md).
 
 Both engines, the pool and all simulations read the limits from the prices of the fork that `ChainConfig.fork_at` returns. So only that
 method differs.

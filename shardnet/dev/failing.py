@@ -1,4 +1,4 @@
-"""Refuses the failures that a message cannot have on a real network (docs/decisions/explore.md)."""
+"""Refuses the failures that a message cannot have on a real network (docs/contributing/decisions/explore.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Simulated senders who flood a shard with slow transactions (docs/decisions/slow-transactions.md). Needs the fake executor."""
+"""Simulated senders who flood a shard with slow transactions. Needs the fake executor.
+
+See docs/contributing/decisions/slow-transactions.md.
+"""
 
 from __future__ import annotations
 

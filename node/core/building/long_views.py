@@ -1,4 +1,6 @@
-"""Long views: the consensus views in which a shard's leader may execute slow transactions (docs/decisions/slow-transactions.md).
+"""Long views: the consensus views in which a shard's leader may execute slow transactions.
+
+See docs/contributing/decisions/slow-transactions.md.
 
 The schedule depends only on the view number, so a leader cannot claim extra time, and no message announces a long view.
 """

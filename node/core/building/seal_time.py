@@ -1,4 +1,7 @@
-"""Estimates how long sealing a block takes, so that a large one is ready when its proposal is due (docs/decisions/overload.md)."""
+"""Estimates how long sealing a block takes, so that a large one is ready when its proposal is due.
+
+See docs/contributing/decisions/overload.md.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules for a long branch of blocks that are notarized but not final (docs/decisions/limits.md)."""
+"""Rules for a long branch of blocks that are notarized but not final (docs/contributing/decisions/limits.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Makes room among a chain's unfinalized blocks (docs/decisions/limits.md).
+"""Makes room among a chain's unfinalized blocks (docs/contributing/decisions/limits.md).
 
 Only a finalization shrinks the tree, and only a new block can be finalized. So a full tree must still take that block, with all of its
 ancestors, however many there are. It first evicts the blocks that consensus does not need. It then *unloads* the oldest of the others:

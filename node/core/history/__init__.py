@@ -1,4 +1,4 @@
-"""Pruning of the node's own store, and checkpoints for peers that lack the removed blocks (docs/decisions/storage.md).
+"""Pruning of the node's own store, and checkpoints for peers that lack the removed blocks (docs/contributing/decisions/storage.md).
 
 - `bounds` reports the oldest stored beacon block, and which beacon blocks the shards still need.
 - `pruning` lists the records to delete. `node.driver.pruning` writes its batches.

@@ -1,4 +1,4 @@
-"""Decides when the setting `checkpoint_start` makes a node skip beacon blocks (docs/decisions/catching-up.md).
+"""Decides when the setting `checkpoint_start` makes a node skip beacon blocks (docs/contributing/decisions/catching-up.md).
 
 Blocks below the trusted root are unproven until a replay reaches it, so a node either replays all of them or none. Above the root, only a
 peer's claim shows a gap. The wait for a checkpoint then ends after `WAIT_MS`, and the node replays while it keeps asking.

@@ -1,4 +1,4 @@
-"""The changes that `shardnet restore` makes to a stopped node's store (docs/decisions/recovery.md)."""
+"""The changes that `shardnet restore` makes to a stopped node's store (docs/contributing/decisions/recovery.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lets a leader leave out receipts that too few validators can verify (docs/decisions/overload.md).
+"""Lets a leader leave out receipts that too few validators can verify (docs/contributing/decisions/overload.md).
 
 A block that takes only a part of a channel's backlog does not prove that part. If a third of the committee lacks the receipts, the block's
 view fails, and failed views lengthen the timeouts of all blocks. So the leader marks those sources as missing in its next blocks.

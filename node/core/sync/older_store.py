@@ -1,4 +1,4 @@
-"""Detects a node store that is older than a shard's database, and so may lack votes (docs/decisions/catching-up.md)."""
+"""Detects a node store that is older than a shard's database, and so may lack votes (docs/contributing/decisions/catching-up.md)."""
 
 from __future__ import annotations
 

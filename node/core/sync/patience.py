@@ -1,4 +1,4 @@
-"""Decides when a slow download of a range or a checkpoint is also requested from another peer (docs/decisions/catching-up.md).
+"""Decides when a slow download of a range or a checkpoint is also requested from another peer (docs/contributing/decisions/catching-up.md).
 
 The first wait follows the duration of recent transfers. `p2p.transfers.duplicate_wait` gives the later ones.
 """

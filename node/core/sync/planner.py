@@ -1,4 +1,7 @@
-"""Decides how one chain catches up: by ranges of blocks, by a state sync, or by a checkpoint (docs/decisions/catching-up.md)."""
+"""Decides how one chain catches up: by ranges of blocks, by a state sync, or by a checkpoint.
+
+See docs/contributing/decisions/catching-up.md.
+"""
 
 from __future__ import annotations
 

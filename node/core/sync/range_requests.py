@@ -1,4 +1,4 @@
-"""Requests a chain's next final blocks, and handles the responses (docs/decisions/catching-up.md#runs-without-a-finalization).
+"""Requests a chain's next final blocks, and handles the responses (docs/contributing/decisions/catching-up.md#runs-without-a-finalization).
 
 A range shrinks to fit the link. A peer sends nothing if none of its blocks has a finalization. The node then *scans* that peer: it requests
 later ranges until one arrives, and fetches the blocks before it by root. Peers store different finalizations, so each has its own scan.

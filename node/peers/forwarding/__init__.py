@@ -1,4 +1,4 @@
-"""Forwards JSON-RPC calls to peers over libp2p, and serves theirs (docs/decisions/forwarding.md).
+"""Forwards JSON-RPC calls to peers over libp2p, and serves theirs (docs/contributing/decisions/forwarding.md).
 
 A call gets the answer of a hosting node, or an error that says to retry.
 

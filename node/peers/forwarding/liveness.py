@@ -1,4 +1,4 @@
-"""Tells a silent peer from a busy one (docs/decisions/forwarding.md#silent-peers).
+"""Tells a silent peer from a busy one (docs/contributing/decisions/forwarding.md#silent-peers).
 
 A slow call and a power cut look alike to the caller. So while a peer owes a response and sends none, it gets a probe, which costs it no
 work. A busy peer responds to the probe, if only to refuse it.

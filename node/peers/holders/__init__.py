@@ -1,4 +1,4 @@
-"""Tracks which peers hold the old blocks of each chain (docs/decisions/forwarding.md#absent-history).
+"""Tracks which peers hold the old blocks of each chain (docs/contributing/decisions/forwarding.md#absent-history).
 
 A peer cannot be asked about its history once it has gone, so `survey` asks all peers in advance, and `register` stores their responses.
 `guard` turns "pruned" into an error that says to retry while a holder of the requested blocks is away. `only_copies` lists the blocks

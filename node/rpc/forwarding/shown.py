@@ -1,4 +1,6 @@
-"""Records what clients have been shown of a shard whose calls are not always served by the same node (docs/decisions/forwarding.md).
+"""Records what clients have been shown of a shard whose calls are not always served by the same node.
+
+See docs/contributing/decisions/forwarding.md.
 
 Whichever node serves the next call, a peer or this node, must first have reached the same block and have the accepted transactions.
 """

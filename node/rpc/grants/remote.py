@@ -1,4 +1,4 @@
-"""The faucet's access to a shard that only peers run (docs/decisions/faucet.md#shards-of-other-nodes).
+"""The faucet's access to a shard that only peers run (docs/contributing/decisions/faucet.md#shards-of-other-nodes).
 
 It uses ordinary forwarded calls. A peer that has seen a transfer can have it mined, whatever it responds. So no response makes the faucet
 sign a grant again: that needs a finalized block (`node.rpc.grants.final_blocks`).

@@ -1,4 +1,4 @@
-"""Counts and limits the gas that contract code uses in a block under construction (docs/decisions/slow-transactions.md)."""
+"""Counts and limits the gas that contract code uses in a block under construction (docs/contributing/decisions/slow-transactions.md)."""
 
 from __future__ import annotations
 

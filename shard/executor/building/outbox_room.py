@@ -1,4 +1,4 @@
-"""Keeps a transaction or an optional delivery out of a block whose Outbox has no room for it (docs/decisions/overload.md).
+"""Keeps a transaction or an optional delivery out of a block whose Outbox has no room for it (docs/contributing/decisions/overload.md).
 
 The engine counts the calls that Outbox itself refuses. So a contract can neither fake the error, nor hide it by catching it.
 

@@ -1,4 +1,4 @@
-"""Retries slow transactions at the end of a block that has extra time for them (docs/decisions/slow-transactions.md)."""
+"""Retries slow transactions at the end of a block that has extra time for them (docs/contributing/decisions/slow-transactions.md)."""
 
 from __future__ import annotations
 

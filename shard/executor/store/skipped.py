@@ -1,4 +1,4 @@
-"""Ranges of empty blocks that `shardnet dev` has skipped instead of mining them (docs/decisions/dev.md).
+"""Ranges of empty blocks that `shardnet dev` has skipped instead of mining them (docs/contributing/decisions/dev.md).
 
 One record describes a range. Its blocks are derived from that record whenever they are read. A node's database has no such records.
 """

@@ -1,4 +1,4 @@
-"""Tags trie nodes with a block height, so that pruning knows which ones to keep (docs/decisions/storage.md).
+"""Tags trie nodes with a block height, so that pruning knows which ones to keep (docs/contributing/decisions/storage.md).
 
 The tag is called a stamp. It is at least the height of the highest block that wrote the node. Contract code is stamped too.
 To preserve all states from height H onwards, pruning keeps the state at H and every node with a stamp above H.

@@ -1,4 +1,6 @@
-"""Gives the explorer the ABIs of the project in whose folder `shardnet start` was run (docs/decisions/settings.md#start-and-up).
+"""Gives the explorer the ABIs of the project in whose folder `shardnet start` was run.
+
+See docs/contributing/decisions/settings.md#start-and-up.
 
 The folder reaches the nodes in a variable that is not a setting, so it is never saved. Each node decides from its own settings whether to
 publish the ABIs, and then watches the build folders as `dev` does. The project may be compiled or cleaned while the network runs.

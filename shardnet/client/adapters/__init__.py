@@ -1,4 +1,4 @@
-"""Deploys the adapters for LayerZero, Hyperlane and ERC-7786, and reads and runs their jobs (docs/decisions/adapters.md).
+"""Deploys the adapters for LayerZero, Hyperlane and ERC-7786, and reads and runs their jobs (docs/contributing/decisions/adapters.md).
 
 A standard's message crosses shards as Outbox calls from an adapter to its twin, which `carriers` recognizes. Its arrival creates a *job*,
 the call of the application. `jobs` reads jobs from an adapter's state, and `lost` finds the parts of messages that never arrived.

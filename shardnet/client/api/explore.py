@@ -1,4 +1,4 @@
-"""The records that a test kit and `shardnet dev` exchange during `explore` (docs/decisions/explore.md).
+"""The records that a test kit and `shardnet dev` exchange during `explore` (docs/contributing/decisions/explore.md).
 
     dev_beginExploring(Scenario) -> the session's id
     dev_continueExploring(id, task number?, Answer?) -> Reply

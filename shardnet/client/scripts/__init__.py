@@ -5,5 +5,5 @@ transactions of that dry run. `running` sends them to the shard. `naming` matche
 `secrets` removes keys from forge's errors.
 
 Forge never broadcasts. So a real key in the project's `.env` signs no transaction, and a script that selects a real chain sends nothing
-there (docs/decisions/kit.md).
+there (docs/contributing/decisions/kit.md).
 """

@@ -1,4 +1,4 @@
-"""Applies --alloc to a new or an existing network (docs/decisions/settings.md). This module is slow to import."""
+"""Applies --alloc to a new or an existing network (docs/contributing/decisions/settings.md). This module is slow to import."""
 
 from __future__ import annotations
 

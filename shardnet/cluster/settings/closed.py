@@ -1,4 +1,4 @@
-"""Keeps access closed where a folder would go back to older settings (docs/decisions/settings.md#closed-stays-closed)."""
+"""Keeps access closed where a folder would go back to older settings (docs/contributing/decisions/settings.md#closed-stays-closed)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Saves settings in a network's folder (docs/decisions/settings.md#saved-settings).
+"""Saves settings in a network's folder (docs/contributing/decisions/settings.md#saved-settings).
 
 Nodes read them from their own `node.toml`, where an operator may give one node another value. `saved-settings.json` holds them for the
 files that `start` writes later: those of `--fresh`, and of a node whose folder was deleted.

@@ -11,7 +11,7 @@ A pass means that every order was checked, unless the test has asked for a sampl
 3. A failure of the model is replayed on the real chains, shrunk, and reported with its call trees.
 
 The search is synchronous, because its recursion and its snapshots read best that way. It runs in a thread, and `Host` is its only way to
-the event loop. docs/decisions/explore.md has the reasons behind each search.
+the event loop. docs/contributing/decisions/explore.md has the reasons behind each search.
 """
 
 from __future__ import annotations

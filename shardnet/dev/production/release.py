@@ -17,7 +17,7 @@ DEFERRED_MAX = 256
 
 
 class Hold:
-    """Lets a developer keep cross-shard messages out of new blocks (docs/decisions/explore.md). Validation ignores it."""
+    """Lets a developer keep cross-shard messages out of new blocks (docs/contributing/decisions/explore.md). Validation ignores it."""
 
     def __init__(self, context: Context) -> None:
         self._context = context

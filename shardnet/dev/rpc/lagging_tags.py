@@ -1,4 +1,6 @@
-"""Makes the block tags `safe` and `finalized` lag as in anvil, for `--slots-in-an-epoch` (docs/decisions/development-controls.md).
+"""Makes the block tags `safe` and `finalized` lag as in anvil, for `--slots-in-an-epoch`.
+
+See docs/contributing/decisions/development-controls.md.
 
 The lag exists only in JSON-RPC. A tag becomes a block number before any handler sees it, and the methods' declarations say which arguments
 can hold one. Crosslinks, deliveries and the `shard_` methods that report them are not delayed.

@@ -1,4 +1,7 @@
-"""Connections and streams are released even if a deadline interrupts a close or open (trap 22 in docs/decisions/peer-network.md)."""
+"""Connections and streams are released even if a deadline interrupts a close or open.
+
+See trap 22 in docs/contributing/decisions/peer-network.md.
+"""
 
 import pytest
 import trio

@@ -1,4 +1,4 @@
-"""Peers on IPv6 and dual-stack sockets have addresses, and share limits by /64 (trap 24 in docs/decisions/peer-network.md)."""
+"""Peers on IPv6 and dual-stack sockets have addresses, and share limits by /64 (trap 24 in docs/contributing/decisions/peer-network.md)."""
 
 import errno
 from dataclasses import replace

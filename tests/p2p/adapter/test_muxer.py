@@ -1,4 +1,4 @@
-"""Frames are written whole, and a connection's writes and buffers are bounded (trap 23 in docs/decisions/peer-network.md)."""
+"""Frames are written whole, and a connection's writes and buffers are bounded (trap 23 in docs/contributing/decisions/peer-network.md)."""
 
 import struct
 

@@ -1,4 +1,4 @@
-"""Input from a peer that would crash stock libp2p does not crash the node (traps 1 to 4 in docs/decisions/peer-network.md)."""
+"""Input from a peer that would crash stock libp2p does not crash the node (traps 1 to 4 in docs/contributing/decisions/peer-network.md)."""
 
 import pytest
 import trio

@@ -1,4 +1,4 @@
-"""Stalled peers, stale addresses and shutdown (traps 12 to 20 in docs/decisions/peer-network.md)."""
+"""Stalled peers, stale addresses and shutdown (traps 12 to 20 in docs/contributing/decisions/peer-network.md)."""
 
 import logging
 import signal

@@ -1,4 +1,4 @@
-"""Messages that stock libp2p would silently drop or keep forever (traps 5 to 11 and 21 in docs/decisions/peer-network.md)."""
+"""Messages that stock libp2p would silently drop or keep forever (traps 5 to 11 and 21 in docs/contributing/decisions/peer-network.md)."""
 
 from dataclasses import replace
 

@@ -28,7 +28,7 @@ class SetSpacing(Control):
 
 @dataclass(frozen=True, slots=True)
 class Mine(Control):
-    """Event: a developer asks a chain to mine until it reaches a height (docs/decisions/development-controls.md)."""
+    """Event: a developer asks a chain to mine until it reaches a height (docs/contributing/decisions/development-controls.md)."""
 
     chain: int
     until: int

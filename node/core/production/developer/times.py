@@ -1,4 +1,7 @@
-"""Timestamps of new shard blocks: the clock's time, unless a developer overrides it (docs/decisions/development-controls.md)."""
+"""Timestamps of new shard blocks: the clock's time, unless a developer overrides it.
+
+See docs/contributing/decisions/development-controls.md.
+"""
 
 from __future__ import annotations
 

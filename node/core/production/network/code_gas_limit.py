@@ -1,4 +1,4 @@
-"""Limits a leader's blocks to the work that slower validators can execute in time (docs/decisions/slow-transactions.md).
+"""Limits a leader's blocks to the work that slower validators can execute in time (docs/contributing/decisions/slow-transactions.md).
 
 The leader's CPU time says little about theirs, because engines differ a thousandfold on some code. So the limit is in gas.
 """

@@ -1,4 +1,4 @@
-"""Limits a leader's blocks to the size that its links carry to a quorum in time (docs/decisions/slow-links.md)."""
+"""Limits a leader's blocks to the size that its links carry to a quorum in time (docs/contributing/decisions/slow-links.md)."""
 
 from __future__ import annotations
 

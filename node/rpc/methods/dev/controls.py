@@ -1,6 +1,6 @@
 """Devnet methods that change state or time, such as dev_setBalance and dev_revert, with their anvil and hardhat aliases.
 
-They need a single-node devnet (docs/decisions/development-controls.md).
+They need a single-node devnet (docs/contributing/decisions/development-controls.md).
 """
 
 from __future__ import annotations

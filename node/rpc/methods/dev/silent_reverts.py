@@ -1,4 +1,4 @@
-"""Explains two reverts that carry no data, on development chains (docs/decisions/development-controls.md).
+"""Explains two reverts that carry no data, on development chains (docs/contributing/decisions/development-controls.md).
 
 A factory drops the reason why a creation has failed. And the standard token cannot send more than its supply on a shard, which only a
 dealt balance exceeds. The cause is read from the call's trace. The first becomes the error's advice, and the second is appended to

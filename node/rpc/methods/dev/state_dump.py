@@ -1,4 +1,4 @@
-"""Developer controls that dump and load a shard's accounts in anvil's format (docs/decisions/development-controls.md)."""
+"""Developer controls that dump and load a shard's accounts in anvil's format (docs/contributing/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

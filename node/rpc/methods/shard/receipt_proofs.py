@@ -1,6 +1,6 @@
 """The shard_getReceiptProof method: proofs of cross-shard messages that anyone with the genesis file can verify offline.
 
-See docs/decisions/bridges.md.
+See docs/contributing/decisions/bridges.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Stores the ring buffers of EIP-4788 and EIP-2935 as a log of words (docs/decisions/storage.md).
+"""Stores the ring buffers of EIP-4788 and EIP-2935 as a log of words (docs/contributing/decisions/storage.md).
 
 Every block changes three words of the two rings, and so about 7 kB of trie nodes. A compact database stores only the words. A block that
 changes nothing else stores no nodes of the account trie either. The missing nodes stay in memory while their state is recent, and are

@@ -1,4 +1,4 @@
-"""Names the moves that force a failure (docs/decisions/explore.md).
+"""Names the moves that force a failure (docs/contributing/decisions/explore.md).
 
 Such a move is a variant of a delivery or job, and is named `MOVE>FAILURE`, as in `0>1>skip`. No other move has two `>`.
 """

@@ -1,4 +1,4 @@
-"""Finds the messages and jobs that can run next in an order (docs/decisions/adapters.md).
+"""Finds the messages and jobs that can run next in an order (docs/contributing/decisions/adapters.md).
 
 An adapter's own messages run no application, because its jobs are held. So they are delivered at once, and only the jobs are moves.
 If arrivals are delayed, those that bring a part of the standard's message are moves too.

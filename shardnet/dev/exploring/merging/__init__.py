@@ -1,4 +1,4 @@
-"""Lets states merge although their adapters have different histories (docs/decisions/explore.md#merging-states-with-adapters).
+"""Lets states merge although their adapters have different histories (docs/contributing/decisions/explore.md#merging-states-with-adapters).
 
 An adapter stores every job and every sent message for ever, so orderings with equal results still have different state roots. With
 `merge_adapter_states`, a shard's key has the digest of `ledger` in place of its root. That digest covers every change of the state except

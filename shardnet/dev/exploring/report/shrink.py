@@ -1,4 +1,4 @@
-"""Leaves out the steps that do not matter to a failing order (docs/decisions/explore.md).
+"""Leaves out the steps that do not matter to a failing order (docs/contributing/decisions/explore.md).
 
 An invariant such as `total() == 5` fails in any order once a step is missing. So steps are left out only if that changes nothing:
 the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.

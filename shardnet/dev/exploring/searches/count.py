@@ -1,4 +1,4 @@
-"""Estimates the number of distinct orders from a sample (docs/decisions/explore.md).
+"""Estimates the number of distinct orders from a sample (docs/contributing/decisions/explore.md).
 
 Knuth's estimate of a tree's leaves is the product of the options along a random path. Here it would count equivalent orders many times.
 So each factor is divided by the number of moves that could have run last. Over all equivalent orders, these shares add up to one.

@@ -1,4 +1,4 @@
-"""Runs all orders, those with the fewest delayed messages first (docs/decisions/explore.md).
+"""Runs all orders, those with the fewest delayed messages first (docs/contributing/decisions/explore.md).
 
 A run always takes the move that comes first in the serial order. Each such choice leaves a branch that delays the move instead. A delayed
 move sleeps until another has run with which it does not commute, because any earlier place is equivalent to the one that was tested.

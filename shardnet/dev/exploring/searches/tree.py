@@ -1,4 +1,4 @@
-"""Chooses the interleavings of the random search (docs/decisions/explore.md).
+"""Chooses the interleavings of the random search (docs/contributing/decisions/explore.md).
 
 A "move" is a user action or a message delivery. Moves on different shards commute, so equivalent interleavings are skipped (sleep-set
 partial-order reduction). Each run picks an untested interleaving at random, so stopping early tests a random sample.

@@ -10,7 +10,7 @@ from tests.shardnet.dev.differential.methods import UNSERVED
 from tools.references.markdown import table
 from tools.references.methods import PAGE
 
-DECISION = Path(__file__).parents[4] / "docs/decisions/development-controls.md"
+DECISION = Path(__file__).parents[4] / "docs/contributing/decisions/development-controls.md"
 _ROWS = {"differences": INTENDED, "differences from Hardhat 2": INTENDED_FOR_HARDHAT_2, "differences on forks": INTENDED_ON_FORKS}
 _DIFFERENCES = {
     name: table(("subject", "difference", "reason"), ((row.subject, row.difference, row.reason) for row in rows))
