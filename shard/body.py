@@ -29,7 +29,7 @@ def check_body(header: ShardHeader, block: ShardBlock, form: ReceiptForm, *, has
         check_edits(header, edits)
     if any(raw[:1] == bytes([form.transaction_type]) for raw in block.transactions):
         # A receipt listed as a user transaction would give the same root as one listed as inbound.
-        raise InvalidBlock(BlockReason.BAD_BODY, "the block lists a cross-shard receipt as a user transaction")
+        raise InvalidBlock(BlockReason.BAD_BODY, "the block lists a cross-shard message as a user transaction")
     inbound = (receipt.transaction_bytes(form) for receipt in block.inbound)
     if list_root([*inbound, *transactions]) != header.transactions_root:
         raise InvalidBlock(BlockReason.BAD_BODY, "the block's body does not match its header")

@@ -33,7 +33,7 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
         return state
     received = [receipt for page in pages for receipt in page.receipts]
     if len(received) > parameters.beacon_receipts_max or size_of(received) > parameters.beacon_receipt_bytes_max:
-        raise _bad("the block's staking receipts exceed beacon_receipts_max or beacon_receipt_bytes_max")
+        raise _bad("the block's staking messages exceed beacon_receipts_max or beacon_receipt_bytes_max")
     own = state.own
     in_flight = [list(row) for row in state.in_flight]
     for page in pages:
@@ -92,20 +92,20 @@ def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbo
     source = page.source
     beacon = state.beacon
     if source >= beacon or not page.receipts:
-        raise _bad(f"the block has a page of receipts that is empty, or whose source (chain {source}) is not a shard")
+        raise _bad(f"the block has a page of messages that is empty, or whose source (chain {source}) is not a shard")
     before = taken[source]
     recorded = state.recorded_out(source, beacon)
     for nonce, receipt in enumerate(page.receipts, before.count):
         if (receipt.source, receipt.destination, receipt.nonce) != (source, beacon, nonce):
-            raise _bad(f"receipt {nonce} of shard {source} is missing")
+            raise _bad(f"message {nonce} of shard {source} is missing")
     after = before.add(page.receipts, parameters.receipt_form)
     accumulator = after.accumulator
     for identity in page.following:
         accumulator = keccak256(accumulator + identity)
     if after.count + len(page.following) != recorded.count or accumulator != recorded.accumulator:
-        raise _bad(f"the receipts differ from those that shard {source} has sent")
+        raise _bad(f"the messages differ from those that shard {source} has sent")
     if after.value > recorded.value or (not page.following and after.value != recorded.value):
-        raise _bad(f"the receipts carry more value than shard {source} has sent")
+        raise _bad(f"the messages carry more value than shard {source} has sent")
     return after
 
 

@@ -202,7 +202,7 @@ def _recorded_totals(proof: ReceiptProof) -> ChannelTotals:
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
     if crosslink.shard != receipt.source or totals is None:
         source_to_destination = f"shard {receipt.source} to chain {receipt.destination}"
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records no receipts from {source_to_destination}")
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records no messages from {source_to_destination}")
     return totals
 
 
@@ -210,7 +210,7 @@ def _block_totals(proof: LongProof, recorded: ChannelTotals) -> ChannelTotals:
     """Return the totals of the receipt's channel in the proof's summary. Raise InvalidProof if they exceed the `recorded` ones."""
     destination = proof.base.receipt.destination
     if destination >= len(proof.summary.outgoing):
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the shard block records no receipts to chain {destination}")
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the shard block records no messages to chain {destination}")
     totals = proof.summary.outgoing[destination]
     if totals.count > recorded.count or totals.value > recorded.value:
         raise InvalidProof(ProofReason.NOT_RECORDED, "the shard block has sent more than the crosslink records")
@@ -222,12 +222,12 @@ def _check_channel(proof: ReceiptProof, totals: ChannelTotals, holder: str, gene
     identity = proof.receipt.identity(genesis.parameters.receipt_form)
     proof_count = proof.receipt.nonce + 1 + len(proof.following)
     if totals.count != proof_count:
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the {holder} records {totals.count} receipts, but the proof implies {proof_count}")
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the {holder} records {totals.count} messages, but the proof implies {proof_count}")
     accumulator = proof.accumulator_before
     for one in (identity, *proof.following):
         accumulator = keccak256(accumulator + one)
     if accumulator != totals.accumulator:
-        raise InvalidProof(ProofReason.DOES_NOT_FOLD, f"the running hash of the proof's receipt ids differs from the {holder}'s hash")
+        raise InvalidProof(ProofReason.DOES_NOT_FOLD, f"the running hash of the proof's message ids differs from the {holder}'s hash")
     return identity
 
 

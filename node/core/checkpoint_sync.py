@@ -239,9 +239,9 @@ class CheckpointSync:
         for receipt in checkpoint.receipts:
             shard = receipt.destination
             if receipt.source != state.beacon or shard >= state.beacon or receipt.nonce != totals[shard].count:
-                raise InvalidBlock(BlockReason.BAD_INBOUND, "a receipt in the checkpoint has the wrong source, destination or nonce")
+                raise InvalidBlock(BlockReason.BAD_INBOUND, "a message in the checkpoint has the wrong source, destination or nonce")
             found.append(OutgoingReceipt(totals[shard].accumulator, receipt))
             totals[shard] = totals[shard].add((receipt,), self._context.parameters.receipt_form)
         if totals != [state.recorded_out(state.beacon, shard) for shard in range(state.beacon)]:
-            raise InvalidBlock(BlockReason.BAD_INBOUND, "the checkpoint's receipts do not match its state")
+            raise InvalidBlock(BlockReason.BAD_INBOUND, "the checkpoint's messages do not match its state")
         return found

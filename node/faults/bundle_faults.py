@@ -79,7 +79,7 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         if self.first_nonce > self.last_nonce:
             raise ValueError(f"the first nonce ({self.first_nonce}) is greater than the last nonce ({self.last_nonce})")
         if self.receipt and not _RECEIPT_ID.fullmatch(self.receipt):
-            raise ValueError(f"{self.receipt!r} is not a receipt id: use 0x and 64 lower-case hex digits")
+            raise ValueError(f"{self.receipt!r} is not a message id: use 0x and 64 lower-case hex digits")
         if (self.kind is FaultKind.DELAY) != (self.delay_ms > 0) and self.seconds > 0:
             raise ValueError(
                 "delay_ms is set, but this is not a delay fault" if self.delay_ms else "the delay fault lacks a positive delay_ms"

@@ -139,7 +139,7 @@ COUNTERS = (
     ),
     CounterField("unsound", "shardnet_unsound", "Times this node's own numbers were wrong. It stops voting at the first.", ()),
     CounterField(
-        "bundles_altered", "shardnet_bundles_altered", "Pages of receipts changed by shardnet fault.", ("channel", "fault", "way")
+        "bundles_altered", "shardnet_bundles_altered", "Bundles of messages changed by shardnet fault.", ("channel", "fault", "way")
     ),
     CounterField("went_back", "shardnet_reverts", "Times a snapshot was restored."),
     CounterField("state_nodes", "shardnet_state_nodes", "Nodes of states that came from peers.", ("shard",)),
@@ -152,7 +152,7 @@ COUNTERS = (
     CounterField(
         "receipts_taken_early",
         "shardnet_receipts_taken_early",
-        "Receipts that blocks made here took in beyond those they had to.",
+        "Messages that this node's blocks delivered beyond the required ones.",
         ("shard",),
     ),
     CounterField(
@@ -345,11 +345,11 @@ class _CoreCollector(Collector):
             for label, count in zip(("pending", "queued"), followed.pool.counts(), strict=True):
                 pools.add_metric((str(shard), label), count)
         pending_receipts = GaugeMetricFamily(
-            "shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination")
+            "shardnet_receipts_in_flight", "Messages sent and not delivered yet.", labels=("source", "destination")
         )
         oldest = GaugeMetricFamily(
             "shardnet_oldest_undelivered_receipt_seconds",
-            "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
+            "Age of the oldest undelivered message, since the beacon chain recorded it.",
             labels=("source", "destination"),
         )
         closed = GaugeMetricFamily(
@@ -359,7 +359,7 @@ class _CoreCollector(Collector):
         missing = {(m.source, m.destination): m.for_ms for m in core.bundles.missing(time.monotonic_ns() // 1_000_000)}
         lacking = GaugeMetricFamily(
             "shardnet_bundle_missing_seconds",
-            "How long recorded receipts have been missing at this node; 0 if none are.",
+            "How long recorded messages have been missing at this node; 0 if none are.",
             labels=("source", "destination"),
         )
         for destination, followed in core.shards.items():

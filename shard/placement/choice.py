@@ -11,7 +11,7 @@ from shard.placement.prices import Limits
 
 NEARLY_FULL = 0.9
 """If the shard recommended for a new contract uses at least this fraction of a block gas limit, the user gets a warning."""
-NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
+NAMES = {"gas": "gas", "inbound": "messages from other shards", "calls": "calls from other shards"}
 
 
 class Dependency(NamedTuple):

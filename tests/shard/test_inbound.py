@@ -235,7 +235,7 @@ def test_validator_requests_the_next_receipt_to_check_that_it_did_not_fit_in_the
 @pytest.mark.parametrize("missing", [1 << 4, 1 << SHARD, 1 << 2])
 def test_block_that_wrongly_marks_a_source_as_unavailable_is_rejected(missing):
     channels = Channels({1: [0]})
-    with pytest.raises(InvalidBlock, match="missing-receipts bit mask"):
+    with pytest.raises(InvalidBlock, match="missing-messages bit mask"):
         channels.check(channels.sent[1], missing, 1)
 
 
@@ -304,7 +304,7 @@ def test_optional_receipts_of_rules_3_count_their_reserved_gas_against_the_block
     required, _ = choose_inbound(1, channels.taken, channels.recorded, channels.available, parameters)
     more = list(choose_more(1, channels.taken, channels.recorded, channels.available, required, parameters, GENESIS_VERSION))
     assert (len(required), len(more)) == (1, 2)
-    with pytest.raises(InvalidBlock, match="receipt 3 from chain 1 exceeds the block's"):
+    with pytest.raises(InvalidBlock, match="message 3 from chain 1 exceeds the block's"):
         check_inbound(
             1,
             channels.taken,

@@ -116,7 +116,7 @@ def test_forged_sender_is_mapped_to_an_alias_and_cannot_spend_from_the_real_acco
         (ChannelTotals(2, 1000, b"\1" * 32), "did not send"),
         (ChannelTotals(1, 1001, b"\1" * 32), "differ from those sent"),
         (ChannelTotals(1, 999, b"\1" * 32), "differ from those sent"),
-        (ChannelTotals(0, 1000, bytes(32)), "without a receipt"),
+        (ChannelTotals(0, 1000, bytes(32)), "without a message"),
     ],
     ids=["skips", "too much", "too little", "no receipt"],
 )

@@ -180,7 +180,7 @@ def test_checker_detects_a_receipt_delivered_twice() -> None:
     second = make_header(1, 2, empty_summary(2), parent_hash=first.hash())
     checks.now_ms = 1500
     checks.value.on_shard_block(ShardBlock(second.encode(), (receipt,), ()).encode())
-    assert checks.violations == ["1.500 s: receipt 0 from 0 to 1 delivered where 1 was next"]
+    assert checks.violations == ["1.500 s: message 0 from 0 to 1 delivered where 1 was next"]
 
 
 def test_checker_reports_a_violation_only_if_a_rejection_blames_an_honest_peer() -> None:

@@ -24,7 +24,7 @@ from shardnet.client.rpc import Client
 from shardnet.client.sent.guard import end_preparation, note_sent
 from shardnet.cluster.layout import SHARDS_MAX
 
-LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
+LIMITS = {"gas": "gas", "inbound": "inbound messages", "calls": "inbound calls"}
 """Display names of the three gas limits that can fill a shard block, keyed by their names in JSON-RPC responses."""
 TITLES = ("shard", "load", "fullest limit", "crossing", "split")
 

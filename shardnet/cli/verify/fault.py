@@ -23,7 +23,7 @@ _CHANNEL = re.compile("([0-9]{1,4}):([0-9]{1,4})")
 @click.argument("kind", type=click.Choice(KINDS))
 @click.option("--channel", required=True, metavar="A:B", help="Messages from shard A to shard B.")
 @click.option("--node", "nodes", type=int, multiple=True, help="Affect only this node. May be repeated.  [default: all]")
-@click.option("--match", metavar="WHAT", help="Affect only bundles with these receipts: nonce=7, nonce=5-9 or id=0x...")
+@click.option("--match", metavar="WHAT", help="Affect only bundles with these messages: nonce=7, nonce=5-9 or id=0x...")
 @click.option("--delay", type=Duration(), default=None, help="Length of the delay, for fault delay only.  [default: 500ms]")
 @for_seconds
 @data_dir
@@ -69,5 +69,5 @@ def parse_match(text: str | None) -> dict[str, object]:
     elif found := _RECEIPT.fullmatch(text):
         return {"receipt": found[1].lower()}
     raise InvalidConfig(
-        "--match", f"{text} is not a valid filter: write nonce=7, nonce=5-9, or id= and the 64 hex digits of a receipt's id"
+        "--match", f"{text} is not a valid filter: write nonce=7, nonce=5-9, or id= and the 64 hex digits of a message's id"
     )

@@ -36,7 +36,7 @@ class ChannelFault(OrderedFault):
     @property
     def sentence(self) -> str:
         where = "every node" if len(self._nodes) == self.options.nodes else "node " + ", ".join(map(str, self._nodes))
-        return f"bundles of receipts of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
+        return f"bundles of messages of channel {self._channel}{_match_text(self._fault)} {_effect(self._fault)} at {where}"
 
     @property
     def _channel(self) -> str:
@@ -85,12 +85,12 @@ def describe(one: Mapping[str, Any]) -> str:
 
 def _match_text(fault: Mapping[str, object]) -> str:
     if fault.get("receipt"):
-        return f" with receipt {fault['receipt']}"
+        return f" with message {fault['receipt']}"
     if "first_nonce" not in fault:
         return ""
     first = fault["first_nonce"]
     last = fault["last_nonce"]
-    return f" with receipt {first}" if first == last else f" with receipts {first} to {last}"
+    return f" with message {first}" if first == last else f" with messages {first} to {last}"
 
 
 def _effect(fault: Mapping[str, object]) -> str:

@@ -73,7 +73,7 @@ class Progress:
             for channel in shard.inbound.channels.values():
                 found += [
                     ("pages kept for later", len(channel._pending), channel.pending_factor * channels.PENDING_BUNDLES_MAX),
-                    ("bytes of receipts", channel.held.size_bytes, channel.bytes_max),
+                    ("bytes of messages", channel.held.size_bytes, channel.bytes_max),
                     ("ends of channels", len(channel._checkpoints), channel.checkpoint_factor * channels.CHECKPOINTS_MAX),
                 ]
         for name, size, limit in found:

@@ -46,4 +46,4 @@ def _items(event: fx.Event) -> Iterator[tuple[str, Hashable]]:
         requested = [each for each in response.certificates if each.kind != VoteKind.FINALIZE]
         yield from (("downloaded one certificate", (each.instance, each.view, each.kind)) for each in requested)
     if isinstance(response, Bundle):
-        yield "downloaded one page of receipts", (response.source, response.destination, response.first_nonce, response.end_nonce)
+        yield "downloaded one page of messages", (response.source, response.destination, response.first_nonce, response.end_nonce)

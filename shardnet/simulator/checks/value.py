@@ -66,6 +66,6 @@ class Value:
             channel = (receipt.source, receipt.destination)
             expected = delivered.get(channel, 0)
             if receipt.nonce != expected:
-                self._report(f"receipt {receipt.nonce} from {channel[0]} to {channel[1]} delivered where {expected} was next")
+                self._report(f"message {receipt.nonce} from {channel[0]} to {channel[1]} delivered where {expected} was next")
             delivered[channel] = expected + 1
         self._delivered[header.hash()] = delivered

@@ -33,7 +33,7 @@ class BlockChecks:
         # The builder needs one receipt beyond a full block from each source, or it would mark that source as missing.
         bytes_max = delivered_bytes_max(parameters, context.version) + parameters.shard_count * (RECEIPT_FIXED_BYTES + parameters.data_max)
         if size > bytes_max:
-            self._report(f"a builder of shard {shard} got {size} bytes of receipts, but a block needs at most {bytes_max}")
+            self._report(f"a builder of shard {shard} got {size} bytes of messages, but a block needs at most {bytes_max}")
 
     def on_final(self, shard: int, block: FinalizedBlock, transactions: Iterable[StoredTransaction]) -> None:
         """Check that a final block has no failed call of Outbox, and no failed transaction or delivery of a load."""
@@ -66,4 +66,4 @@ class RoundTrips:
         """Record a response with receipts. `round_trip` is the result of `on_request`."""
         self._completed[client] = max(self._completed[client], round_trip)
         if round_trip > ROUND_TRIPS_BASE + self._pages // PAGES_PER_ROUND_TRIP:
-            self._report(f"a node needed {round_trip} consecutive round trips or more to fetch {self._pages} pages of receipts")
+            self._report(f"a node needed {round_trip} consecutive round trips or more to fetch {self._pages} pages of messages")

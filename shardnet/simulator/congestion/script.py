@@ -90,7 +90,7 @@ class Script:
             return f"the loads were not mined and crosslinked {deadline}"
         if self._plan.lacking:
             if not self._mine_local_transfer():
-                return f"a local transfer was not mined {deadline} while nodes {sorted(self._plan.lacking)} lacked receipts"
+                return f"a local transfer was not mined {deadline} while nodes {sorted(self._plan.lacking)} lacked messages"
             state = self._state()
             backlog = range(state.recorded_in(SOURCE, DESTINATION).count, state.recorded_out(SOURCE, DESTINATION).count)
             world.round_trips = RoundTrips(world.checks.report, backlog)

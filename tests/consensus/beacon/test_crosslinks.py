@@ -178,8 +178,8 @@ def test_crosslink_that_decreases_a_cumulative_total_is_rejected(network):
 def test_crosslink_that_changes_a_channel_without_a_new_receipt_is_rejected(network):
     sent = network.shards[0].summary
     for fields in ({"value": 301}, {"accumulator": b"\1" * 32}):
-        assert "without a receipt" in contained(network, 0, with_entry(sent, "outgoing", 1, **fields)).message
-        assert "without a receipt" in contained(network, 1, with_entry(network.shards[1].summary, "incoming", 0, **fields)).message
+        assert "without a message" in contained(network, 0, with_entry(sent, "outgoing", 1, **fields)).message
+        assert "without a message" in contained(network, 1, with_entry(network.shards[1].summary, "incoming", 0, **fields)).message
 
 
 def test_crosslink_with_channel_from_shard_to_itself_is_rejected(network):

@@ -257,7 +257,7 @@ async def test_fault_report_shows_the_nonce_filter_and_the_time_left(autojump_cl
     drop, delay = gate.report()
     assert (drop["nonces"], drop["seconds_left"]) == (None, 60.0)
     assert (delay["nonces"], delay["delay_ms"]) == ((160, 170), 500)
-    assert describe(delay) == "delay by 500 ms on channel 0:1 with receipts 160 to 170, 60 s left, bundles affected: none"
+    assert describe(delay) == "delay by 500 ms on channel 0:1 with messages 160 to 170, 60 s left, bundles affected: none"
     await trio.sleep(62)
     assert [one["seconds_left"] for one in gate.report()] == [0.0, 0.0]
     await trio.sleep(4)
@@ -267,10 +267,10 @@ async def test_fault_report_shows_the_nonce_filter_and_the_time_left(autojump_cl
 @pytest.mark.parametrize(
     ("named", "told"),
     [
-        ({"kind": "delay", "delay_ms": 800}, "bundles of receipts of channel 0:1 are delayed by 800 ms at node 1"),
-        ({"kind": "drop", "first_nonce": 5, "last_nonce": 9}, "channel 0:1 with receipts 5 to 9 are dropped at node 1"),
-        ({"kind": "drop", "first_nonce": 5, "last_nonce": 5}, "channel 0:1 with receipt 5 are dropped at node 1"),
-        ({"kind": "hold", "receipt": "0x" + "ab" * 32}, f"channel 0:1 with receipt 0x{'ab' * 32} are held at node 1"),
+        ({"kind": "delay", "delay_ms": 800}, "bundles of messages of channel 0:1 are delayed by 800 ms at node 1"),
+        ({"kind": "drop", "first_nonce": 5, "last_nonce": 9}, "channel 0:1 with messages 5 to 9 are dropped at node 1"),
+        ({"kind": "drop", "first_nonce": 5, "last_nonce": 5}, "channel 0:1 with message 5 are dropped at node 1"),
+        ({"kind": "hold", "receipt": "0x" + "ab" * 32}, f"channel 0:1 with message 0x{'ab' * 32} are held at node 1"),
     ],
 )
 def test_chaos_command_summary_includes_every_option(named, told, tmp_path):

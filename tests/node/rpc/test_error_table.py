@@ -137,7 +137,7 @@ SENT = {
     ),
     "delivery": (
         lambda: "0x7dc0",
-        "transaction type not supported: type 0x7d is reserved for delivered cross-shard receipts: call the Outbox contract instead",
+        "transaction type not supported: type 0x7d is reserved for delivered cross-shard messages: call the Outbox contract instead",
     ),
     "nothing": (lambda: "0x", "rlp: the transaction is empty"),
 }

@@ -67,7 +67,7 @@ def test_block_over_the_inbound_gas_is_invalid(monkeypatch, is_checked):
     with monkeypatch.context() as patch:
         patch.setattr(GasRoom, "fits", lambda *_: True)
         _, arguments = chain.build()
-    with pytest.raises(InvalidBlock, match="receipt 2 from chain 1 exceeds the inbound gas") as error:
+    with pytest.raises(InvalidBlock, match="message 2 from chain 1 exceeds the inbound gas") as error:
         chain.validator.execute(*(arguments if is_checked else arguments[:3]))
     assert error.value.reason is BlockReason.BAD_INBOUND
 
@@ -85,7 +85,7 @@ def test_block_over_the_inbound_bytes_is_invalid(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr("shard.inbound_budget.ENCODED_FIXED_BYTES", 0)
         _, arguments = chain.build()
-    with pytest.raises(InvalidBlock, match="receipt 50 from chain 1 exceeds the block's inbound budget"):
+    with pytest.raises(InvalidBlock, match="message 50 from chain 1 exceeds the block's inbound budget"):
         chain.validator.execute(*arguments)
 
 
@@ -141,5 +141,5 @@ def test_validator_checks_every_optional_receipt(monkeypatch, sent, parameters, 
     with monkeypatch.context() as patch:
         patch.setattr(GasRoom, "fits", lambda *_: True)
         _, arguments = chain.build()
-    with pytest.raises(InvalidBlock, match=f"receipt {nonce} from chain 1 exceeds the inbound gas"):
+    with pytest.raises(InvalidBlock, match=f"message {nonce} from chain 1 exceeds the inbound gas"):
         chain.validator.execute(*arguments)

@@ -92,7 +92,7 @@ def test_authorization_with_a_missing_field_is_rejected() -> None:
     ("raw", "words"),
     [
         (b"\3" + signed(2)[1:], "blob transactions"),
-        (b"\x7d" + bytes(64), "cross-shard receipt"),
+        (b"\x7d" + bytes(64), "cross-shard message"),
         (b"\5" + signed(2)[1:], "type 5"),
         (b"\0" + signed(0), "type 0 "),
         (b"\x7f", "type 127"),

@@ -65,7 +65,7 @@ async def _prove(context: Context, receipt: OutgoingReceipt) -> MessageProof | N
     except InvalidProof as error:
         context.observe.limit_hit("receipt_proof_max")
         advice = "check it with shard_getCrossShardTransaction on a node of your own"
-        raise RpcError(SERVER, f"this receipt cannot be proved: {error.message}; {advice}") from error
+        raise RpcError(SERVER, f"this message cannot be proved: {error.message}; {advice}") from error
     if proof is None:
         return None
     return MessageProof(

@@ -49,7 +49,7 @@ async def test_error_for_an_oversized_proof_states_the_limit(client):
     client.node.receipt_proof = refuse
     error = await client.error("shard_getReceiptProof", WANTED)
     advice = "check it with shard_getCrossShardTransaction on a node of your own"
-    assert error == (-32000, f"this receipt cannot be proved: 40000 ids, at most 32768; {advice}")
+    assert error == (-32000, f"this message cannot be proved: 40000 ids, at most 32768; {advice}")
     assert client.observer.limits == ["receipt_proof_max"]
 
 
