@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import click
 
 from shardnet.cli.develop.anvil import anvil
+from shardnet.cli.help_layout import with_readable_help
 from shardnet.cli.main import CONTEXT_SETTINGS, cli
 from tools.references.markdown import page
 
@@ -34,7 +35,7 @@ class _Option(NamedTuple):
 def contexts() -> Iterator[click.Context]:
     """Yield the context of every command and subcommand, in the order of `--help`."""
     settings: dict[str, Any] = dict(CONTEXT_SETTINGS)
-    for name, command in (("shardnet", cli), ("shardnet-anvil", anvil)):
+    for name, command in (("shardnet", cli), ("shardnet-anvil", with_readable_help(anvil))):
         yield from _walk(click.Context(command, info_name=name, terminal_width=_COLUMNS, **settings))
 
 

@@ -12,6 +12,8 @@ from primitives.support.texts import printable
 from shardnet.cli.develop.anvil_flags import deferred_warnings, dump_path
 from shardnet.cli.develop.dev import Description, accounts_text, network_options, parse_settings, serve
 from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
+from shardnet.cli.develop.help_sections import DEV_SECTIONS
+from shardnet.cli.help_layout import CommandWithSections
 from shardnet.cli.option_types import UserPath
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
@@ -30,7 +32,9 @@ def _warn_of_lost_history(state: Path) -> None:
         click.echo(f"warning: {printable(warning)}", err=True)
 
 
-@click.command(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
+@click.command(
+    cls=CommandWithSections, sections=DEV_SECTIONS, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120}
+)
 @network_options(shards=1, chain_id=ANVIL_CHAIN_ID, host_variable="ANVIL_IP_ADDR")
 @click.option("--state", type=UserPath(path_type=Path), callback=dump_path, help="Load the chain from this file, and save it there.")
 @click.option("-q", "--quiet", "--silent", "is_quiet", is_flag=True, help="Print only the address, and then any warnings.")

@@ -23,6 +23,8 @@ from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options, load_alloc
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, DEFAULT_HOST, Decorator, last_host
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
+from shardnet.cli.develop.help_sections import DEV_SECTIONS
+from shardnet.cli.help_layout import CommandWithSections
 from shardnet.cli.option_types import FloatRange, Host, UserPath
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
@@ -176,7 +178,11 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
         gc.enable()
 
 
-@click.command(epilog="Example: shardnet dev --shards 3 --state chains.state\nIn a test: shardnet dev --port 0 --json --quiet")
+@click.command(
+    cls=CommandWithSections,
+    sections=DEV_SECTIONS,
+    epilog="Example: shardnet dev --shards 3 --state chains.state\nIn a test: shardnet dev --port 0 --json --quiet",
+)
 @network_options(defaults.DEFAULT_SHARDS, defaults.DEFAULT_CHAIN_ID_BASE)
 @click.option(
     "--state",

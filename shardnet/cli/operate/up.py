@@ -6,7 +6,9 @@ from typing import Any
 
 import click
 
+from shardnet.cli.help_layout import CommandWithSections
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, describe_size, print_addresses, ready_after
+from shardnet.cli.operate.help_sections import NETWORK_SECTIONS
 from shardnet.cli.operate.launch_options import launch_options, parse_launch
 from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.operate.preparing import Prepared, prepare
@@ -22,7 +24,11 @@ from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
 
 
-@click.command(epilog="Example: shardnet up --nodes 4 --shards 2\nIn a clone: make up ARGS=--detach")
+@click.command(
+    cls=CommandWithSections,
+    sections=NETWORK_SECTIONS,
+    epilog="Example: shardnet up --nodes 4 --shards 2\nIn a clone: make up ARGS=--detach",
+)
 @launch_options
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet stop.")
 @as_json

@@ -11,14 +11,56 @@ from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
 from primitives.limits import MESSAGES_PER_BLOCK_MAX
 from primitives.rules import NEWEST
+from shardnet.cli.help_layout import CommandWithSections
 from shardnet.cli.options import as_json, print_json
 from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX, TrafficOptions, traffic_options
 
 if TYPE_CHECKING:
     from shardnet.simulator.rules import RulesChoice
 
+_SECTIONS = {
+    "Network": (
+        "--seed",
+        "--views",
+        "--nodes",
+        "--shards",
+        "--committees",
+        "--rules",
+        "--messages-per-block",
+        "--executors",
+        "--signatures",
+    ),
+    "Faults and load": ("--faults", "--persona", "--drawn", "--congested", "--slow-links", "--low-limits"),
+    "Traffic to replay": (
+        "--traffic",
+        "--transactions",
+        "--skip",
+        "--without-mints",
+        "--plain-transfers",
+        "--cross",
+        "--skew",
+        "--rate",
+        "--fee-cap",
+    ),
+    "Network of a replay": (
+        "--homes",
+        "--seats",
+        "--delay",
+        "--bandwidth",
+        "--block-time",
+        "--gas-limit",
+        "--epoch-length",
+        "--hold-base-fee",
+    ),
+    "Results of a replay": ("--compare-shards", "--out"),
+}
 
-@click.command(epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard")
+
+@click.command(
+    cls=CommandWithSections,
+    sections=_SECTIONS,
+    epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard",
+)
 @click.option("--seed", type=click.IntRange(0, 2**63 - 1), required=True, help="Seed of all random choices.")
 @click.option(
     "--nodes",
