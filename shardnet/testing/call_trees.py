@@ -26,8 +26,6 @@ class CallTree:
 def call_tree(session: Session, hash: str, *, full: bool = False, fold_inbox: bool = False) -> CallTree:
     """Return the tree that contains `hash`: a transaction's hash, or the id of a message or job."""
     __tracebackhide__ = True
-    if full and fold_inbox:
-        raise ValueError("`full` shows all calls, and `fold_inbox` hides some: remove one of them")
     if not mined.is_hash(hash):
         raise ValueError(f"{hash!r} is not a transaction hash or message id: write 0x and 64 hex digits")
     tree = mined.trace(session.client, session.abis, hash.lower())

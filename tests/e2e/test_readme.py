@@ -21,7 +21,7 @@ pytestmark = pytest.mark.release
 
 END = "end of an example"
 SECOND_PURCHASE = """
-shardnet send --from 0 --to $shop --value 2.01 buy 2 --trace --fold-inbox >second-purchase.txt || true
+shardnet send --from 0 --to $shop --value 2.01 buy 2 --trace >second-purchase.txt || true
 """
 """The README describes this command without showing it."""
 PRELUDE = r"""

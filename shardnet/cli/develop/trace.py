@@ -17,8 +17,10 @@ from shardnet.client.traces import mined
 from shardnet.client.traces.totals import total_lines
 from shardnet.client.traces.tree import Node
 
-full_option = click.option("--full", is_flag=True, help="Also show the inner calls, events and messages of adapters in the tree.")
-fold_inbox_option = click.option("--fold-inbox", is_flag=True, help="Hide the calls to Inbox that authenticate a sender in the tree.")
+full_option = click.option(
+    "--full", is_flag=True, help="Show the whole tree, with the routine calls to Inbox and the inner work of adapters."
+)
+fold_inbox_option = click.option("--fold-inbox", is_flag=True, help="With --full, still hide the routine calls to Inbox.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,10 +30,6 @@ class TreeFormat:
     as_json: bool
     is_full: bool = False
     folds_inbox: bool = False
-
-    def __post_init__(self) -> None:
-        if self.is_full and self.folds_inbox:
-            raise click.UsageError("--full shows all calls, and --fold-inbox hides some: remove one of them")
 
 
 @click.command(epilog="Example: shardnet trace 0x5c50...e1f3 --abi out")
@@ -48,7 +46,8 @@ def trace(
     HASH is the hash of the transaction, or the id of any of its messages or jobs. Names and errors are decoded with the project's ABIs,
     or with those of the contracts that are verified at the node. The output ends with the gas by shard, and with who has paid what.
 
-    The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
+    The tree hides the inner work of adapters, and the successful calls to Inbox that authenticate a sender. Each job shows its state and
+    its later attempts. JSON always has the whole tree.
     """
     if not mined.is_hash(name):
         raise click.BadParameter(f"{name!r} is not a transaction hash or message id: write 0x and 64 hex digits", param_hint="'HASH'")

@@ -1,4 +1,4 @@
-"""Folds the inner work of adapters out of a call tree, and optionally the calls to Inbox. Only the text form is folded.
+"""Folds the inner work of adapters out of a call tree, and the calls to Inbox that authenticate a sender. Only the text form is folded.
 
 node/explorer/static/lib/folding.js has the same rules. A call that can change the state of any other contract is never hidden.
 A strict adapter's *parts*, which are its modules and satellites, count as the adapter.
@@ -18,9 +18,13 @@ _AUTHENTICATING = ("isDelivering", "messageSender", "aliasOf", "thisShard")
 
 
 def folded(tree: Node, *, is_full: bool, folds_inbox: bool) -> Node:
-    """Return a tree as its text shows it: with adapters and tokens' refunds folded unless `is_full`, and optionally without Inbox."""
-    tree = tree if is_full else without_forced_refunds(without_adapters(tree))
-    return without_inbox(tree) if folds_inbox else tree
+    """Return a tree as its text shows it, with adapters, tokens' refunds and Inbox folded.
+
+    `is_full` folds nothing, or only Inbox if `folds_inbox` is also set.
+    """
+    if is_full:
+        return without_inbox(tree) if folds_inbox else tree
+    return without_inbox(without_forced_refunds(without_adapters(tree)))
 
 
 def without_inbox(node: Node) -> Node:

@@ -11,7 +11,6 @@ const OUTPUT_BYTES_MAX = 256 * 1024 * 1024;
 export async function callTree(command, url, subject, { full = false, foldInbox = false } = {}) {
   const hash = subject?.id ?? subject;
   if (typeof hash !== "string" || !isHash(hash)) throw new TypeError(`${hash} is not a transaction hash or message id: write 0x and 64 hex digits.`);
-  if (full && foldInbox) throw new RangeError("`full` shows all calls, and `foldInbox` hides some: remove one of them.");
   const text = await runTrace(command, url, hash, ...(full ? ["--full"] : []), ...(foldInbox ? ["--fold-inbox"] : []));
   return { text, root: JSON.parse(await runTrace(command, url, hash, "--json")), toString: () => text };
 }

@@ -158,9 +158,9 @@ export interface CallTree {
 
 /** The options of `Network.trace`. */
 export interface TraceOptions {
-  /** Also show the inner work of adapters. */
+  /** Also show the inner work of adapters, and the calls to Inbox that authenticate a sender. */
   full?: boolean;
-  /** Hide the calls to Inbox that authenticate a sender. This cannot be combined with `full`. */
+  /** With `full`, still hide the calls to Inbox that authenticate a sender. */
   foldInbox?: boolean;
 }
 

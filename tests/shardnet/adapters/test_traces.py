@@ -67,7 +67,7 @@ def test_folded_tree(network, command, name):
 def test_full_tree_and_json_have_every_call(network, command):
     hash = trees.compose_with_coins_and_a_native_drop(network)
     full = command("trace", hash, "--full").out
-    tree = list(nodes(json.loads(command("trace", hash, "--json", "--fold-inbox").out)))
+    tree = list(nodes(json.loads(command("trace", hash, "--json").out)))
     assert len(tree) == len(trees.without_totals(full).splitlines())
     hidden = ("Inbox.messageSender(", "Outbox.send{", ".runJob(", ".proceed(", "new contract", ".allowInitializePath(", "event JobDone(")
     assert [text for text in hidden if text not in full] == []
@@ -86,12 +86,13 @@ def test_adapters_are_folded_without_a_project(network, command):
     assert f"jobs --retry {network.jobs()[0].id} --rpc" in tree
 
 
-def test_an_imitator_is_not_folded_and_inbox_only_by_option(network, command):
+def test_an_imitator_is_not_folded_but_its_calls_to_inbox_are(network, command):
     hash = trees.imitated_send(network)
     tree = command("trace", hash).out
-    assert tree == command("trace", hash, "--full").out
-    assert "Inbox.isDelivering(" in tree
-    assert len(command("trace", hash, "--fold-inbox").out.splitlines()) == sum("Inbox." not in line for line in tree.splitlines())
+    full = command("trace", hash, "--full").out
+    assert "Inbox.isDelivering(" in full
+    assert len(tree.splitlines()) == sum("Inbox." not in line for line in full.splitlines())
+    assert tree == command("trace", hash, "--fold-inbox").out == command("trace", hash, "--full", "--fold-inbox").out
 
 
 def test_a_projects_own_build_is_an_adapter():
@@ -179,8 +180,8 @@ def test_dry_run_shows_the_jobs_outcome(dispatch):
     assert outline(dispatch(Mode.REVERT, "--dry-run", code=1).out) == expected + " job fails"
 
 
-@pytest.mark.parametrize("options", [("--full",), ("--fold-inbox",), ("--trace", "--full", "--fold-inbox")])
-def test_tree_options_need_a_tree_and_exclude_each_other(command, options):
+@pytest.mark.parametrize("options", [("--full",), ("--fold-inbox",)])
+def test_tree_options_need_a_tree(command, options):
     command("send", "--from", 0, "--to", 1, "--value", 1, *options, code=2)
 
 

@@ -34,8 +34,9 @@ def test_trace_returns_the_tree_of_the_command(network: Network, project: Path) 
     assert run(project, *command).startswith(f"{tree}\n\ntotal: ")
     assert tree.root == json.loads(run(project, *command, "--json"))
     assert network.trace(network.wait_for_messages(sent)[1]) == network.trace(bytes.fromhex(sent.hash[2:])) == tree
-    assert "Inbox." in tree.text
-    assert "Inbox." not in network.trace(sent, fold_inbox=True).text
+    assert "Inbox." not in tree.text
+    assert "Inbox." in network.trace(sent, full=True).text
+    assert network.trace(sent, full=True, fold_inbox=True) == tree
     with pytest.raises(UserError, match="no shard has a transaction"):
         network.trace("0x" + "00" * 32)
     with pytest.raises(ValueError, match="64 hex digits"):

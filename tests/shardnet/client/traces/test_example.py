@@ -31,7 +31,7 @@ def command(network: Network, capsys: Captured, tmp_path: Path, monkeypatch: pyt
 
 
 def test_purchases_of_the_readme_need_no_abi(command: Command) -> None:
-    out, err = command(*BUY, "--trace", "--fold-inbox")
+    out, err = command(*BUY, "--trace")
     assert ("Tickets.buy{value: 2.01}(2)" in out, "event Sold(" in out, err) == (True, True, "")
     assert command("call", SHOP, "--shard", 1, "sold") == ("2\n", "")
     assert json.loads(command("call", SHOP, "--shard", 1, "sold", "--json")[0])["values"][0]["value"] == "2"

@@ -12,9 +12,11 @@ const reportOf = (search) => search.then(() => assert.fail("no order failed"), (
 
 test("returns a call tree", async () => {
   const hash = await (await deploy("Counter"))[0].write.addOn([1, 30n], fee);
-  const tree = await network.trace((await network.waitForMessages(hash))[1], { foldInbox: true });
+  const tree = await network.trace((await network.waitForMessages(hash))[1]);
   assert.match(`${tree}`, /Counter\.add\(30\) ✗ reverted: OverLimit\(30, 10\) at src\/Counter\.sol:/);
   assert.doesNotMatch(tree.text, /Inbox\./);
+  assert.match((await network.trace(hash, { full: true })).text, /Inbox\./);
+  assert.equal((await network.trace(hash, { full: true, foldInbox: true })).text, tree.text);
   assert.deepEqual([tree.root.hash, tree.root.children[0].function.name], [hash, "addOn"]);
   await assert.rejects(network.trace(zeroHash), /^Error: no shard has a transaction/);
   await assert.rejects(network.trace("--help"), /64 hex digits/);
