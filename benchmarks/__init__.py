@@ -2,7 +2,7 @@
 
 Run them with `shardnet bench NAME`, `python -m benchmarks NAME` or `make bench`. setup.py copies them into the wheel.
 
-Most benchmarks are functions that return a list of `benchmarks.statistics.Figure`, some with a target. Those in `benchmarks.measures` share
+Some benchmarks are functions that return a list of `benchmarks.statistics.Figure`, with optional targets. Those in `benchmarks.rpc` share
 one local network. Those in `benchmarks.offline` need none, and the others start their own. The benchmarks in
 `benchmarks.__main__.OWN_COMMANDS`, such as `load` and `network`, are instead separate commands with their own options and reports.
 

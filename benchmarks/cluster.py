@@ -22,7 +22,6 @@ from prometheus_client.samples import Sample
 from node.executors.process_table import family_of, scan_processes
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
-from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account, poll
 from shardnet.cluster.layout import RPC_PORTS_PER_NODE, Layout, Options, flag
@@ -31,7 +30,6 @@ COMMAND = (sys.executable, "-P", "-m", "shardnet")
 POLL_SECONDS = 0.02
 WAIT_TIMEOUT_SECONDS = 60.0
 CHAIN_ID_BASE = 735_700
-BLOCK_SECONDS = 1.0
 PORTS = 10_000, 32_000
 """Range of ports for benchmark networks. It lies below the system's ephemeral ports."""
 METRICS_OFFSET = 50
@@ -194,10 +192,6 @@ class AccountSigner:
         return self._sender.sign(
             account=self._account, nonce=self._nonce - 1, to=to, value=value, data=data, gas=gas, fees=Fees(10**11, TIP_WEI)
         )
-
-    def sign_cross_shard(self, to_shard: int, to: bytes, value: int) -> str:
-        """Return a signed transfer to another shard through the Outbox contract."""
-        return self.sign(OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", to_shard, to), 200_000)
 
     def send(self, raw: str) -> str:
         """Send a signed transaction and return its hash."""

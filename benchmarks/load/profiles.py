@@ -122,13 +122,6 @@ def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, 
     users[0].finish(sent[-USERS:], may_fail=True)  # A pool that is moving rejects calls.
 
 
-def send_burst(profile: Profile, stage: Stage, bank: Account, transactions: int) -> None:
-    """Send a profile's whole load in one batch, so that only the network limits its pace."""
-    users = _new_users(bank, transactions)
-    signed = [user.signed(gas, to, value, data) for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions)]
-    bank.finish(bank.client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed])[-USERS:])
-
-
 def _new_users(bank: Account, transactions: int) -> list[Account]:
     """Create user accounts and fund them for a total of `transactions` transactions."""
     users = [Account(bank.client, bank.chain_id, coincurve.PrivateKey(keccak256(secrets.token_bytes(32)))) for _ in range(USERS)]

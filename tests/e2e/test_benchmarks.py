@@ -20,7 +20,7 @@ def processes_of(folder: Path) -> list[int]:
 
 
 @pytest.mark.release
-@pytest.mark.parametrize(("name", "number"), [("latency", signal.SIGTERM), ("load", signal.SIGINT)])
+@pytest.mark.parametrize(("name", "number"), [("rpc", signal.SIGTERM), ("load", signal.SIGINT)])
 def test_signal_to_a_benchmark_also_stops_its_network(tmp_path: Path, name: str, number: signal.Signals) -> None:
     command = [sys.executable, "-P", "-m", "shardnet", "bench", name]
     environment = {**os.environ, "TMPDIR": str(tmp_path)}

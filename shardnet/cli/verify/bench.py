@@ -12,10 +12,25 @@ from primitives.support.paths import typed_path
 from shardnet.cli.options import as_json
 from shardnet.client.hints import NAME
 
+_HELP = """Measure your application, or run one of shardnet's benchmarks.
+
+\b
+NAME is one of these:
+  FILE.py  Whether sharding helps the application in a workload file
+  load     Transactions per second of a new or a running network
+  network  CPU time and latency of the default network
+  demand   Waiting time and fees of the same demand on 1, 2 and 4 shards
+  scaling  Growth of throughput as nodes and shards are added
+  dev      Speed of a test suite's steps on dev, compared with anvil
+
+Without NAME, the command lists the other benchmarks, which are meant for shardnet's maintainers.
+"""
+
 
 @click.command(
+    help=_HELP,
     epilog="Example: shardnet bench workload.py --shards 1,2,4\nOr: shardnet bench load --nodes 4\n"
-    "List their options: shardnet bench workload.py --help",
+    "List a benchmark's options: shardnet bench load --help",
     # Everything after NAME goes to the benchmark, including --help.
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
@@ -23,7 +38,7 @@ from shardnet.client.hints import NAME
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 @as_json
 def bench(name: str | None, arguments: tuple[str, ...], as_json: bool) -> None:
-    """Measure your application if NAME is a workload file, which ends in .py. Otherwise run the benchmark NAME, or list the benchmarks."""
+    """Measure the workload file `name` if it ends in .py. Otherwise run that benchmark, or list the maintainers' benchmarks."""
     words = [*arguments, *(["--json"] if as_json else [])]
     if name is not None and name.lower().endswith(".py"):
         from shardnet.cli.verify.workload.command import workload

@@ -5,7 +5,7 @@ import pytest
 from benchmarks.offline.inbound_worst import with_callback
 from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program
 from benchmarks.parameters import new_network_parameters
-from primitives.forks import GENESIS_VERSION
+from primitives.forks import FORKS, GENESIS_VERSION
 from primitives.rules import NEWEST
 from shard.contracts import OUTBOX
 from shard.engine.interface import BlockContext
@@ -49,6 +49,13 @@ def test_programs_have_unique_names_and_fit_the_code_size_limit() -> None:
     assert len({program.name for program in PROGRAMS}) == len(PROGRAMS) > 130
     for program in PROGRAMS:
         assert max(map(len, (program.code, *program.others.values()))) <= program.fork.prices.code_bytes_max
+
+
+def test_every_precompile_of_every_fork_has_a_program() -> None:
+    for fork in FORKS:
+        for key, spec in fork.precompiles.items():
+            programs = [each for each in PROGRAMS if each.precompile == spec.address and each.fork.precompiles[key] == spec]
+            assert programs, f"the precompile {spec.name} of {fork.title} has no input: add one to benchmarks/offline/slow_programs.py"
 
 
 @pytest.mark.long
