@@ -8,6 +8,8 @@ import pytest
 
 ROOT = Path(__file__).parent.parent
 ACTIONS = "Changes that need action"
+CHECKLIST = "Upgrading from "
+"""The start of the heading of an optional first part, which ends with the preceding release."""
 PARTS = ["Highlights", ACTIONS, "Added", "Fixed"]
 
 
@@ -33,6 +35,11 @@ def test_changelog_and_versions_page_list_the_same_releases_from_the_current_one
 @pytest.mark.parametrize("release", RELEASES)
 def test_release_has_the_same_parts_in_order(release: str) -> None:
     parts = sections(RELEASES[release], "###")
+    if parts[0][0].startswith(CHECKLIST):
+        title, steps = parts.pop(0)
+        releases = list(RELEASES)
+        assert title == CHECKLIST + releases[releases.index(release) + 1]
+        assert "\n1. " in steps, "number the steps"
     assert [title for title, _ in parts] == PARTS
     assert [title for title, body in parts if body.strip() != ("\n".join(bullets(body)) or "None.")] == [], "write bullets, or `None.`"
 
