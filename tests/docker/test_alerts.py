@@ -328,4 +328,4 @@ def test_node_exports_every_metric_that_the_alert_rules_use(hosted: tuple[int, .
 
 
 def test_the_manual_lists_every_alert() -> None:
-    assert set(re.findall(r"`(Shardnet\w+)`", (ROOT / "docs/guide/monitoring.md").read_text())) == alerts().keys()
+    assert set(re.findall(r"`(Shardnet\w+)`", (ROOT / "docs/reference/alerts.md").read_text())) == alerts().keys()

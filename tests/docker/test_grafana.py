@@ -80,7 +80,7 @@ def test_grafana_allows_anonymous_read_only_access() -> None:
 
 
 def test_manual_describes_every_row() -> None:
-    table = (ROOT / "docs/guide/monitoring.md").read_text().partition("|tiles|")[2].partition("\n\n")[0]
+    table = (ROOT / "docs/reference/alerts.md").read_text().partition("|tiles|")[2].partition("\n\n")[0]
     assert re.findall(r"\n\|([^|]+)\|", table) == [panel["title"] for panel in dashboard()["panels"] if panel["type"] == "row"]
 
 

@@ -1,4 +1,4 @@
-"""The table of damage, its advice, and backups (docs/guide/recovery.md#damaged-data).
+"""The table of damage, its advice, and backups (docs/reference/data-folder.md#damaged-files).
 
 Every case is opened in this process, on a copy of a stopped node's folder. Real nodes then run one case of each outcome.
 """
