@@ -9,7 +9,7 @@ import yaml
 
 from tests.docker.dockerfile import ROOT
 from tests.docker.empty_engine import END_OF_RUN, empty_engine
-from tests.docker.engine.containers import FIRST_START, examples
+from tests.docker.engine.containers import FIRST_START, examples, reference_examples
 
 # The gate has no recent Compose, so these tests belong to the area `deploy`, which installs it.
 pytestmark = pytest.mark.release
@@ -19,7 +19,7 @@ SERVICES = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]
 MONITORING = {SERVICES[name]["image"] for name in ("prometheus", "grafana")}
 GUIDES = {
     "compose": FIRST_START,
-    "private network": examples("compose", "A private network")[1],
+    "private network": reference_examples("A private network")[1],
     "hosting": examples("hosting", "Start the network")[0],
 }
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import yaml
 
 from tests.docker.dockerfile import ROOT
-from tests.docker.engine.containers import examples
+from tests.docker.engine.containers import reference_examples
 from tests.needs import need_program
 
 
@@ -29,7 +29,7 @@ def mounts(**variables: str) -> dict[tuple[str, Path, str], set[str]]:
 
 
 def test_override_labels_every_default_mount_and_no_folder_of_the_user(tmp_path: Path) -> None:
-    files = examples("compose", "File permissions")[1].strip().removeprefix("COMPOSE_FILE=")
+    files = reference_examples("File permissions")[1].strip().removeprefix("COMPOSE_FILE=")
     plain = mounts(COMPOSE_FILE="docker-compose.yml")
     merged = mounts(COMPOSE_FILE=files, COMPOSE_CONTRACTS_DIR=str(tmp_path), COMPOSE_COMPILERS_DIR=str(tmp_path))
     assert all(options == {"ro"} for options in plain.values())

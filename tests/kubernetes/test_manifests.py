@@ -73,7 +73,8 @@ def send_across_shards(cluster: KubernetesCluster, url: str) -> None:
 @pytest.fixture(scope="module", autouse=True)
 def _network(cluster: KubernetesCluster) -> None:
     restrict(cluster, "default")
-    cluster.shardnet("genesis", "--kubernetes", "manifests", "--nodes", str(NODES), "--keep", KEEP, "--image", IMAGE)
+    _, *words, _ = from_manual("shardnet genesis")  # The last word is the image, which the test has in no registry.
+    cluster.shardnet(*words, IMAGE, "--keep", KEEP)
     cluster.run(*from_manual("kubectl apply"))
     wait_until_healthy(cluster, NODES)
 

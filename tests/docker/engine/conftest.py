@@ -12,7 +12,7 @@ import pytest
 
 from tests.docker.clones import clone_as_on_windows
 from tests.docker.engine import images, saved
-from tests.docker.engine.containers import FIRST_START, Containers, examples
+from tests.docker.engine.containers import FIRST_START, Containers, examples, reference_examples
 from tests.docker.engine.engine import ONLY_BUILDS, Engine
 
 
@@ -23,7 +23,7 @@ def engine() -> Iterator[Engine]:
     try:
         archive = saved.current_archive()
         clone_as_on_windows(engine.clone)
-        engine.in_clone("sh", "-ec", "chmod -R go= .\n" + examples("compose", "File permissions")[0])
+        engine.in_clone("sh", "-ec", "chmod -R go= .\n" + reference_examples("File permissions")[0])
         with saved.lock(), engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
             engine.docker("import", str(images.base_archive()), images.base_name())
             prometheus = thread.submit(images.build_prometheus, engine.docker, folder)

@@ -37,7 +37,16 @@ docker() {{
 
 def examples(guide: str, heading: str) -> list[str]:
     """Return the code blocks in a section of a guide."""
-    section = (ROOT / f"docs/guide/{guide}.md").read_text().partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    return _code_blocks(f"docs/guide/{guide}.md", heading)
+
+
+def reference_examples(heading: str) -> list[str]:
+    """Return the code blocks in a section of the reference page on Compose."""
+    return _code_blocks("docs/reference/compose-settings.md", heading)
+
+
+def _code_blocks(page: str, heading: str) -> list[str]:
+    section = (ROOT / page).read_text().partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from tests.docker.dockerfile import ROOT
 from tests.docker.engine import proxy
-from tests.docker.engine.containers import Containers, examples
+from tests.docker.engine.containers import Containers, examples, reference_examples
 from tests.docker.engine.images import run
 from tests.e2e.clients import PACKAGES
 
@@ -66,14 +66,14 @@ def following_the_guide(containers: Containers, caddy: Path, folder: Path) -> It
         shutil.copy(source, clone / "docker/compilers/npm")
     (folder / "solc").write_text(SOLC)
     (clone / "accounts.json").write_text(json.dumps(ACCOUNTS))
-    readable, selinux = examples("compose", "File permissions")
+    readable, selinux = reference_examples("File permissions")
     (clone / ".env").write_text(selinux)
     steps = [
         f'umask 077\ncurl() {{ cp {folder}/solc "$3"; }}\nsudo() {{ [ "$1" = systemctl ] || "$@"; }}\n',
         readable,
         *examples("hosting", "Choose the settings"),
-        *examples("compose", "Accounts with code"),
-        examples("compose", "Compilers")[0],
+        *reference_examples("Accounts with code"),
+        reference_examples("Compilers")[0],
         *examples("hosting", "Start the network"),
         *examples("hosting", "Add HTTPS"),
         'echo "$url"',

@@ -8,7 +8,7 @@ import re
 import pytest
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from tests.docker.engine.containers import NODES, RPC, SERVICES, Containers, examples
+from tests.docker.engine.containers import NODES, RPC, SERVICES, Containers, examples, reference_examples
 from tests.docker.engine.engine import NEEDS_ENGINE
 from tests.e2e.harness import wait_for
 from tests.readme import EXAMPLES, README
@@ -79,7 +79,7 @@ def test_backup_is_restored_in_its_volume_and_after_the_loss_of_it(containers: C
 def test_private_steps_refuse_the_public_network_and_replace_it(containers: Containers) -> None:
     """Runs last, because it deletes the shared network."""
     engine = containers.engine
-    settings, replacement = examples("compose", "A private network")
+    settings, replacement = reference_examples("A private network")
     engine.compose("stop")
     (engine.clone / ".env").write_text(settings + "GENESIS_SHARDS=3\n")
     with pytest.raises(AssertionError):

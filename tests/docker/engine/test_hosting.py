@@ -12,7 +12,7 @@ import pytest
 from websockets.sync.client import connect
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
-from tests.docker.engine.containers import NODES, Containers, examples
+from tests.docker.engine.containers import NODES, Containers, examples, reference_examples
 from tests.docker.engine.engine import NEEDS_ENGINE, Engine
 from tests.docker.engine.hosted import ACCOUNTS, FACTORY, SOLJSON, Hosted, following_the_guide
 from tests.docker.engine.proxy import DOMAIN, unpack_caddy
@@ -109,7 +109,7 @@ def test_prometheus_needs_the_remedy_for_a_strict_umask(hosted: Hosted) -> None:
     containers = hosted.containers
     containers.shell("chmod go= docker/prometheus.yml\ndocker compose restart prometheus")
     wait_for("refusal of Prometheus", lambda: "prometheus.yml: permission denied" in containers.engine.compose("logs", "prometheus"))
-    containers.shell(examples("compose", "File permissions")[0] + "docker compose restart prometheus")
+    containers.shell(reference_examples("File permissions")[0] + "docker compose restart prometheus")
     hosted.curl("-f", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "http://127.0.0.1:9090/-/ready")
     wait_for("scrape of every node", lambda: len(containers.prometheus("up == 1")) == len(NODES))
 
@@ -138,7 +138,7 @@ def test_contract_is_verified_on_all_shards_removed_and_restored(hosted: Hosted)
     containers.shell(backup)
     containers.await_ready()
     assert f"{solc.name} is ignored" in containers.engine.compose("logs", "node-0")
-    containers.shell(examples("compose", "Compilers")[1].replace("CODE_HASH", record["contract"]["codeHash"]))
+    containers.shell(reference_examples("Compilers")[1].replace("CODE_HASH", record["contract"]["codeHash"]))
     assert hosted.api("getabi", "--get", address=address)["status"] == "0"
     containers.shell(restore)
     containers.await_ready()
