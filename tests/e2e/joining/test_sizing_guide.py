@@ -1,4 +1,4 @@
-"""Runs the commands of docs/guide/sizing.md as they stand, on free ports: a validator joins, and a contract moves to an idle shard."""
+"""Runs the commands of docs/guide/sizing.md and docs/guide/validators.md as they stand, on free ports."""
 
 import os
 import re
@@ -15,7 +15,8 @@ from tests.e2e.harness import ROOT, make_options, try_call, wait_for
 from tests.ports import reserve_port, reserve_ports
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-GUIDE = (ROOT / "docs/guide/sizing.md").read_text()
+SIZING = (ROOT / "docs/guide/sizing.md").read_text()
+GUIDE = (ROOT / "docs/guide/validators.md").read_text()
 SHARDS = 3
 NEWCOMER = 4
 IDLE = 2
@@ -55,9 +56,20 @@ def shards_of_newcomer(beacon: Client) -> list[int]:
     return [shard for shard, one in enumerate(committees) if any(int(member["validator"], 16) == NEWCOMER for member in one["members"])]
 
 
+def test_first_example_of_sizing_starts_a_network_with_wide_committees(tmp_path: Path) -> None:
+    shell = Shell(tmp_path)
+    try:
+        shell.run(SIZING.partition("```sh\n")[2].partition("```")[0])
+        with closing(Client(shell.options.url(0), HANG_TIMEOUT_SECONDS)) as first:
+            assert first.call("beacon_getParameters")["committees"] == "wide"
+            assert len(first.call("shard_getNetwork")["shards"]) == SHARDS
+    finally:
+        shell.run("shardnet stop --data-dir sized")
+
+
 @pytest.mark.timeout(3 * STEP_SECONDS_MAX)
 def test_guide_adds_a_validator_and_moves_a_contract_to_an_idle_shard(tmp_path: Path) -> None:
-    _, start, join, move = re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+    start, join, move = re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     (stop,) = re.findall(r"`(shardnet stop .*?)`", GUIDE)
     shell = Shell(tmp_path)
     try:

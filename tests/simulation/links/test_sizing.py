@@ -1,4 +1,4 @@
-"""The bandwidths in docs/guide/sizing.md keep up with their loads."""
+"""The bandwidths in docs/reference/sizing.md keep up with their loads."""
 
 import pytest
 

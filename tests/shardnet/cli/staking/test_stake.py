@@ -15,6 +15,7 @@ from primitives.errors import UserError
 from shard.contracts import STAKING_CONTRACT
 from shardnet import testing
 from tests.e2e.clients import PACKAGES, require_installed
+from tests.e2e.harness import ROOT
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import SENDER, Dev, running
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -71,6 +72,16 @@ def test_stake_commands_show_and_settle_an_old_order_behind_32_newer_orders(dev:
     assert f"order {first} of 500.00 coins can be settled" in command("stake show 0")
     assert command("stake settle --from 0 --validator 0").count("settled order") == 2
     assert "order" not in command("stake show 0")
+
+
+@pytest.mark.long
+def test_first_example_of_the_guide_delegates_and_withdraws_a_part(command) -> None:
+    example = (ROOT / "docs/guide/staking.md").read_text().partition("```sh\n")[2].partition("```")[0]
+    _, delegated, shown, withdrawn = (command(line.removeprefix("shardnet ")) for line in example.splitlines())
+    assert "on shard 1 has delegated 500 coins to validator 0" in delegated
+    assert "validator 0" in shown
+    assert "coins back" in withdrawn
+    assert "validator 0" in command("stake show 3")
 
 
 @pytest.mark.long

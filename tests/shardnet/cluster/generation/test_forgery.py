@@ -28,7 +28,7 @@ def test_thresholds_name_exactly_the_sampled_networks_in_which_byzantine_validat
 
 
 def test_unsafe_network_gets_its_odds_per_day_their_assumptions_and_the_option() -> None:
-    assert f"```text\n{describe_forgery(SAMPLED)}\n```" in (Path(__file__).parents[4] / "docs/guide/sizing.md").read_text()
+    assert f"```text\n{describe_forgery(SAMPLED)}\n```" in (Path(__file__).parents[4] / "docs/reference/sizing.md").read_text()
     assert describe_forgery(SAMPLED).splitlines() == [
         "a forged crosslink is possible: 100 % per day, if 5 of 16 validators with equal stakes collude, and 3 can be enough",
         "that assumes independent draws, 1,440 per busy day, at about 25.3 % each; "
