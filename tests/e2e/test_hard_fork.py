@@ -1,6 +1,7 @@
 """`shardnet upgrade` moves real nodes from Osaka to Amsterdam, but only after more than two thirds of them have accepted it."""
 
 import json
+import re
 import subprocess
 import sys
 
@@ -52,7 +53,8 @@ def test_four_nodes_adopt_amsterdam_under_load_and_lose_no_message(tmp_path):
         with message_load(cluster):
             token = lines_of(succeed(cluster, "token", "deploy", "--from", "2", "--json"))[-1]["address"]
             old_block = cluster.client().call("eth_blockNumber")
-            done = succeed(cluster, "upgrade", "--hardfork", "amsterdam", "--json")
+            first_example = re.search(r"^\$ shardnet (.*)", (ROOT / "docs/guide/upgrading.md").read_text(), re.MULTILINE)[1]
+            done = succeed(cluster, *first_example.split(), "--json")
             assert [line["step"] for line in lines_of(done)] == ["checked", "accepted", "adopted", "crosslinked", "crosslinked", "upgraded"]
             assert "no way back" in done.stderr
             assert "partly tested" in done.stderr
