@@ -14,7 +14,8 @@ from tests.shardnet.kit.test_project import run
 from tests.shardnet.kit.test_tutorial import PYTEST
 
 CALLS = (ROOT / "docs/guide/cross-shard.md").read_text()
-TOKENS = (ROOT / "docs/guide/tokens.md").read_text() + (ROOT / "docs/reference/tokens.md").read_text()
+TOKEN_PAGES = ("docs/guide/tokens.md", "docs/guide/own-token.md", "docs/guide/token-payments.md", "docs/reference/tokens.md")
+TOKENS = "".join((ROOT / page).read_text() for page in TOKEN_PAGES)
 OUTBOX = (ROOT / "docs/reference/outbox.md").read_text()
 
 
