@@ -1,4 +1,4 @@
-"""The script and the tests of docs/guide/standards.md pass as they stand."""
+"""The examples of docs/guide/standards.md and docs/guide/hyperlane.md pass as they stand."""
 
 import re
 import shutil
@@ -9,6 +9,8 @@ import pytest
 from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.applications import PROJECT
 from tests.shardnet.adapters.forge_projects import link_project, output_of
+from tests.shardnet.kit.test_project import run
+from tests.shardnet.kit.test_tutorial import PYTEST
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -24,9 +26,8 @@ const network = await startNetwork({ adapters: "layerzero@0x1a44076050125825900e
 """
 
 
-def blocks(language):
-    start = (ROOT / "docs/guide/standards.md").read_text().partition("\n## Set up an adapter")[0]
-    return "\n\n".join(re.findall(rf"^```{language}\n(.*?)^```", start, re.MULTILINE | re.DOTALL))
+def blocks(language, page="docs/guide/standards.md"):
+    return "\n\n".join(re.findall(rf"^```{language}\n(.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL))
 
 
 @pytest.mark.release
@@ -40,5 +41,14 @@ def test_the_guide_takes_an_oft_from_its_script_to_a_complete_search(tmp_path):
     assert "2 passed" in output, output
     assert re.search(r"Searched \d+ states \(every order\) with .*, and none failed", output), output
     assert "In every order" not in output
-    (tmp_path / "guide.mjs").write_text(VIEM_HEADER + blocks("js") + "console.log(await token.read.symbol());\nawait network.stop();\n")
+    deployment = blocks("js", "docs/reference/adapters.md")
+    (tmp_path / "guide.mjs").write_text(VIEM_HEADER + deployment + "console.log(await token.read.symbol());\nawait network.stop();\n")
     assert output_of(tmp_path, "node", "guide.mjs") == "OMNI\n"
+
+
+def test_the_hyperlane_guide_delivers_its_greeting(tmp_path):
+    link_project(tmp_path)
+    (tmp_path / "src" / "Greeter.sol").write_text(blocks("solidity", "docs/guide/hyperlane.md"))
+    (tmp_path / "test" / "test_greeter.py").write_text(blocks("python", "docs/guide/hyperlane.md"))
+    run(tmp_path, "forge", "build")
+    assert "1 passed" in run(tmp_path, *PYTEST, "test", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")

@@ -16,6 +16,8 @@ from tests.shardnet.adapters.applications import built_project
 from tests.shardnet.adapters.differential.layerzero.deployment import artifact
 from tests.shardnet.adapters.differential.layerzero.worlds import ULN_CONFIG
 from tests.shardnet.adapters.support import NOBODY, Mode, count, lz_options, padded, send, send_oft, skip_next_delivery
+from tests.shardnet.kit.test_message_pages import blocks
+from tests.shardnet.kit.test_project import run
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -27,7 +29,11 @@ STRANGER = "0x" + "77" * 20
 
 @pytest.fixture(scope="module")
 def guides_network():
-    with start_network(args=["--quiet", "--adapter", PLACEMENT], folder=built_project()) as network:
+    """Yield the network that the guide's first example starts. Bash evaluates the example, and only the port differs."""
+    print_arguments = 'shardnet() { printf "%s\\n" "$@"; }\n'
+    command, *options = run(PAGE.parent, "bash", "-ec", print_arguments + blocks(PAGE.read_text(), "sh")[0]).splitlines()
+    assert (command, options) == ("dev", ["--adapter", PLACEMENT])
+    with start_network(args=["--quiet", *options], folder=built_project()) as network:
         yield network
 
 
