@@ -18,7 +18,7 @@ from tests.shardnet.testing.artifacts import ECHO, TICKETS, write_artifact
 
 pytestmark = pytest.mark.long
 
-MANUAL = (ROOT / "docs/apps/scenarios.md").read_text().partition("## Write your own")[2]
+MANUAL = (ROOT / "docs/apps/own-scenario.md").read_text()
 BLOCKS = dict(re.findall(r"```(\w+)\n(.*?)```", MANUAL, re.DOTALL))
 OTHERS = """pragma solidity ^0.8.24;
 library Half { function apply_(uint256 amount) external pure returns (uint256) { return amount / 2; } }

@@ -1,4 +1,4 @@
-"""Seeded random walks that check that the library's contracts lose no funds (docs/apps/contracts.md).
+"""Seeded random walks that check that the library's contracts lose no funds (docs/reference/contracts.md).
 
 A walk deploys one contract on the real EVM, takes random steps as several users, and then lets everybody leave. Meanwhile it keeps its own
 ledger of who should have gained or lost how much. In the end, the real balances must match that ledger, and the contract must be empty

@@ -41,7 +41,7 @@ FAULTS = [
 
 
 def test_every_contract_in_the_manual_has_a_walk():
-    manual = (ROOT / "docs/apps/contracts.md").read_text()
+    manual = (ROOT / "docs/reference/contracts.md").read_text()
     table = manual.partition("| contract | purpose |")[2].partition("\n\n")[0]
     rows = table.splitlines()[2:]
     assert {re.search(r"`(\w+)\.vy`", row)[1] for row in rows} == set(FILES.values())
