@@ -18,6 +18,7 @@ from shardnet.apps.bridge.settings import Settings
 from shardnet.apps.bridge.side import GATEWAY, Side
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
+from tests.e2e.app_guides import commands_of, replaced
 from tests.e2e.clients import require_npm
 from tests.e2e.harness import make_options, running, wait_for, with_reserved_ports
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -78,6 +79,20 @@ def test_coins_are_bridged_to_anvil_and_back_and_a_forged_message_is_refused(tmp
         assert status["locked"] == status["minted"] == 3 * COIN // 2
         assert [(way["sent"], way["received"]) for way in status["directions"]] == [(1, 1), (1, 1)]
         cluster.audit()
+
+
+@pytest.mark.timeout(600)
+def test_first_example_of_the_guide_sends_coins_to_anvil_and_back(tmp_path):
+    anvil, relayer, *sends, status = commands_of("bridge.md")
+    options = make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)
+    with anvil_beside(tmp_path) as url, running(tmp_path / "network", options) as cluster:
+        assert replaced(relayer, f"http://127.0.0.1:{anvil[-1]}", url) == ["bridge", "up", "--to", url]
+        with relaying(cluster, url):
+            for words in sends:
+                done = cluster.command(*words)
+                assert done.returncode == 0, done.stderr
+            coins = json.loads(cluster.command(*status, "--json").stdout)
+        assert coins["locked"] == coins["minted"] == 3 * COIN // 2
 
 
 @pytest.mark.release

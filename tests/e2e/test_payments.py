@@ -5,7 +5,8 @@ from contextlib import contextmanager
 import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from tests.e2e.harness import lines_of, make_options, running, wait_for
+from tests.e2e.app_guides import commands_of, replaced
+from tests.e2e.harness import balance, lines_of, make_options, running, wait_for
 
 COIN = 10**18
 ALICE, BOB, HUB, TOWER = "3", "4", "5", "6"
@@ -63,3 +64,18 @@ def test_payments_cross_shards_and_a_watchtower_defeats_a_cheating_payer(tmp_pat
             assert "claimed 3 coins" in watcher.next_event()["event"]
             wait_for("the payee's money", lambda: coins_of_bob() == before + 5)
         cluster.audit()
+
+
+@pytest.mark.timeout(300)
+def test_first_example_of_the_guide_pays_bob_a_coin_on_his_shard(tmp_path):
+    serve, opening, listing, send, close = (words[1:] for words in commands_of("payments.md")[:5])
+    with running(tmp_path / "network", make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)) as cluster:
+        pay = Commands(cluster)
+        shard = cluster.client(0, 1)
+        before = balance(shard, TEST_ACCOUNTS[1].address)
+        with pay.serving(*serve) as (url, _):
+            channel = pay.run(*replaced(opening, "http://127.0.0.1:8700", url))[-1]["channel"]
+            assert [each["channel"] for each in pay.run(*listing)[0]["channels"]] == [channel]
+            pay.run(*replaced(send, "0x…id…", channel))
+            pay.run(*replaced(close, "0x…id…", channel))
+        wait_for("payout on the other shard", lambda: balance(shard, TEST_ACCOUNTS[1].address) == before + COIN)

@@ -8,6 +8,7 @@ from eth_account import Account
 from web3 import Web3
 
 from primitives.dev_accounts import TEST_ACCOUNTS
+from tests.e2e.app_guides import commands_of, replaced
 from tests.e2e.harness import lines_of, make_options, running, wait_for
 
 COIN = 10**18
@@ -86,3 +87,18 @@ def test_rollup_recovers_from_a_false_output_root_and_pays_a_withdrawal(tmp_path
                 assert int(shard.call("eth_getBalance", bob, "latest"), 16) == before + 2 * COIN
                 assert chain.eth.get_balance(bob) == COIN
         cluster.audit()
+
+
+@pytest.mark.timeout(300)
+def test_first_examples_of_the_guide_start_a_rollup_and_deposit(tmp_path):
+    """The guide's withdrawal takes five minutes, so the test above covers it with a moved clock."""
+    network, start, watch, deposit = commands_of("rollup.md")[:4]
+    assert network == ["start"]
+    with running(tmp_path / "network", make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)) as cluster:
+        rollup = Commands(cluster)
+        with rollup.running(*start[1:], "--port", "0") as told:
+            place = next(line for line in told if "url" in line)
+            with rollup.running(*replaced(watch[1:], "0x…rollup…", place["contract"])):
+                rollup.run(*replaced(deposit[1:], "0x…rollup…", place["contract"]))
+                chain = Web3(Web3.HTTPProvider(place["url"]))
+                assert chain.eth.get_balance(Web3.to_checksum_address(TEST_ACCOUNTS[3].address)) == 5 * COIN

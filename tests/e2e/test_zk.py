@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from tests.e2e.app_guides import commands_of, replaced
 from tests.e2e.harness import balance, lines_of, make_options, running, wait_for
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -54,3 +55,18 @@ def test_zk_rollup_users_recover_all_funds_after_the_operator_is_killed(tmp_path
         assert balance(shard, contract) == 0
         assert zk("status", "--of", BOB)["account"] == {"index": 2, "balance": 0, "nonce": 1, "exited": True, "owed": 0}
         cluster.audit()
+
+
+@pytest.mark.timeout(900)
+def test_first_example_of_the_guide_pays_and_withdraws(tmp_path):
+    start, *others = commands_of("zk.md")[:6]
+    with (
+        running(tmp_path / "network", make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)) as cluster,
+        background(cluster, *start[1:], "--port", "0") as lines,
+    ):
+        contract = next(line for line in lines if "url" in line)["contract"]
+        for words in others:
+            done = cluster.command(*replaced(words, "0x…rollup…", contract), "--json", seconds=PROVING_SECONDS_MAX)
+            assert done.returncode == 0, done.stdout + done.stderr
+        fee = COIN // 1000
+        assert lines_of(done)[-1]["account"]["balance"] == 4 * COIN - fee
