@@ -1,4 +1,4 @@
-"""A project of `shardnet init`, in which a test follows docs/guide/teams.md. Links to installed packages replace `npm install`."""
+"""A project of `shardnet init`, in which a test follows the manual. Links to installed packages replace `npm install`."""
 
 import json
 import os
@@ -14,13 +14,23 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-PAGE = (ROOT / "docs/guide/teams.md").read_text()
+PAGES = (
+    "docs/guide/ci.md",
+    "docs/guide/deployment-scripts.md",
+    "docs/guide/developing.md",
+    "docs/guide/frontend.md",
+    "docs/guide/hardhat.md",
+    "docs/reference/shard-app.md",
+)
+TEXT = "".join((ROOT / page).read_text() for page in PAGES)
 PAGE_PACKAGES = Path(__file__).parent / "packages/node_modules"
 PAGE_URL = "http://127.0.0.1:8545"
 
 
 def section(heading: str) -> str:
-    return PAGE.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
+    """Return the text from a heading of any level in `PAGES` to the next heading."""
+    _, text = TEXT.split(f"# {heading}\n")
+    return text.partition("\n#")[0]
 
 
 def blocks(heading: str, language: str) -> list[str]:

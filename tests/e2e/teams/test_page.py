@@ -1,4 +1,4 @@
-"""Follows each section of docs/guide/teams.md, and runs the test steps of the workflow that `shardnet init` writes."""
+"""Follows the guides to a project and its tools, and runs the test steps of the workflow that `shardnet init` writes."""
 
 import os
 import re
@@ -18,6 +18,8 @@ from tests.ports import reserve_port
 
 pytestmark = pytest.mark.e2e
 FEE = 10**16
+ALL_PASSED = ("2 tests passed, 0 failed", "pass 4\n", "= 4 passed in")
+"""The summaries of forge, Node.js and pytest for a new project."""
 
 
 @pytest.fixture
@@ -32,11 +34,19 @@ def network(project: Project) -> Iterator[Network]:
         yield network
 
 
+def test_first_commands_of_the_guide_create_a_project_whose_tests_pass(tmp_path: Path) -> None:
+    (tmp_path / "counter").mkdir()
+    project = Project(tmp_path / "counter")  # This links the packages. The guide's `init` then finds its own files.
+    output = project.run("cd ..\n" + blocks("Create a project", "sh")[0])
+    assert [text for text in ALL_PASSED if text not in output] == []
+
+
 def test_the_workflow_runs_all_tests_and_fails_on_a_bug(project: Project) -> None:
     (project.folder / "artifacts").mkdir()  # As in a Hardhat project. forge must still write to out/.
     install, *tests = [step["run"] for step in STEPS if "run" in step and "name" not in step]
+    assert blocks("Running tests in CI", "sh")[0].splitlines() == [install, *tests]
     output = project.run("\n".join([install, *tests]))
-    assert [text for text in ("2 tests passed, 0 failed", "pass 4\n", "= 4 passed in") if text not in output] == []
+    assert [text for text in ALL_PASSED if text not in output] == []
     source = project.folder / "src/Counter.sol"
     source.write_text(source.read_text().replace("total += amount", "total += amount + 1"))
     for command in tests:
@@ -46,7 +56,7 @@ def test_the_workflow_runs_all_tests_and_fails_on_a_bug(project: Project) -> Non
 
 def test_coverage_and_gas_report_count_the_code_that_messages_run(project: Project) -> None:
     (commands,) = blocks("Measure coverage and gas", "sh")
-    project.save("Deploy to several shards")
+    project.save("Deploying with a forge script")
     output = project.run(commands)
     assert re.findall(r"^\| (\S+\.sol) +\| (\S+)%", output, re.MULTILINE) == [("src/Counter.sol", "100.00")]
     assert "FNDA:2,Counter.add\n" in (project.folder / "lcov.info").read_text()
@@ -69,7 +79,7 @@ def test_openzeppelin_contract_has_an_owner_and_balances_on_each_shard(project: 
 
 
 def test_forge_script_deploys_twins_and_a_second_run_sends_nothing(project: Project, network: Network) -> None:
-    heading = "Deploy to several shards"
+    heading = "Deploying with a forge script"
     project.save(heading)
     (command,) = blocks(heading, "sh")
     (address,) = re.findall(r"counter: address (0x\w+)", project.run(command))
@@ -85,7 +95,7 @@ def test_forge_script_deploys_twins_and_a_second_run_sends_nothing(project: Proj
 
 @pytest.mark.usefixtures("network")
 def test_hardhat_3_runs_shard_tests_and_the_actions_beside_forge(project: Project) -> None:
-    heading = "Use Hardhat 3"
+    heading = "Using Hardhat 3"
     project.save(heading)
     output = project.run("".join(blocks(heading, "sh")))
     assert "2 passing" in output
@@ -100,7 +110,7 @@ def lines_shown(page: Page, count: int) -> list[str]:
 
 
 def test_web_page_follows_each_message(project: Project, network: Network, tmp_path_factory: pytest.TempPathFactory) -> None:
-    heading = "Follow a message in a web page"
+    heading = "Building a web frontend"
     project.save(heading)
     install, serve = blocks(heading, "sh")
     project.run(install)

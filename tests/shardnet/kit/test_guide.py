@@ -28,7 +28,7 @@ def test_guide_quotes_the_counter_of_the_template() -> None:
 
 @pytest.mark.parametrize(
     ("file", "page", "heading"),
-    [("ShardApp.sol", "cross-shard.md", "Calls from Solidity"), ("testing/ShardTest.sol", "../reference/forge.md", "ShardTest")],
+    [("ShardApp.sol", "../reference/shard-app.md", "Members"), ("testing/ShardTest.sol", "../reference/forge.md", "ShardTest")],
 )
 def test_guide_lists_the_members_and_errors_of_a_base_contract(file: str, page: str, heading: str) -> None:
     # Only the kit overrides these.
@@ -42,4 +42,4 @@ def test_guide_lists_the_members_and_errors_of_a_base_contract(file: str, page: 
 def test_guide_gives_the_signatures_of_the_quotes() -> None:
     quotes = {each for each in signatures((CONTRACTS / "IOutbox.sol").read_text()) if each.startswith("function quote")}
     assert len(quotes) == 2
-    assert signatures(section("cross-shard.md", "Fees and refunds")) == quotes
+    assert signatures(section("../reference/outbox.md", "Fees")) == quotes

@@ -1,4 +1,4 @@
-"""Invariant tests in forge: those of invariants/ and the guide's example, in a project of their own."""
+"""Invariant tests in forge: those of invariants/ and the manual's example, in a project of their own."""
 
 import re
 import shutil
@@ -53,7 +53,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for source in (HERE / "project/src/Probe.sol", ROOT / "shardnet/template/src/Counter.sol"):
         shutil.copy(source, folder / "src")
     shutil.copytree(HERE / "invariants", folder / "test", dirs_exist_ok=True)
-    (example,) = re.findall(r"^```solidity\n(.*?)^```", section("developing.md", "Invariant tests and helpers"), re.MULTILINE | re.DOTALL)
+    (example,) = re.findall(r"^```solidity\n(.*?)^```", section("../reference/forge.md", "Invariant tests"), re.MULTILINE | re.DOTALL)
     # The example's own settings would take too long.
     example = re.sub(".*forge-config.*", "", example)
     (folder / "test/Guide.t.sol").write_text("// SPDX-License-Identifier: MIT\npragma solidity ^0.8.24;\n" + example)

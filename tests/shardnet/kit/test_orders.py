@@ -228,8 +228,9 @@ def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -
     assert all(f"FAILED {test}" in output for test in FAILING_TESTS), output
     guide = (ROOT / "docs" / "guide" / "message-orders.md").read_text()
     assert all(edit.strip("{} ") in guide for edit in KNOWN_ERROR_ONLY.values())
+    _, example = guide.split("```js\n")
+    assert example.partition("```")[0] in in_viem
     for section in (guide.partition(heading)[2] for heading in ("## Find a bug", "## Try failures")):
-        assert section.split("```js\n")[1].partition("```")[0] in in_viem
         assert section.partition("```python\n")[2].partition("```")[0] in tests
         quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
         assert quoted

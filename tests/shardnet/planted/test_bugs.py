@@ -79,5 +79,5 @@ def test_the_search_over_states_finds_the_failure_and_proves_the_mended_applicat
 
 
 def test_the_guide_shows_the_recovery_of_these_applications():
-    quoted = (ROOT / "docs/guide/message-orders.md").read_text().partition("### Recover")[2].split("```")[1].removeprefix("python\n")
+    quoted = (ROOT / "docs/reference/explore.md").read_text().partition("### Recovery steps")[2].split("```")[1].removeprefix("python\n")
     assert textwrap.indent(quoted, "    ") in Path(__file__).with_name("failures.py").read_text()

@@ -73,5 +73,5 @@ def test_page_shows_the_output_of_the_benchmark(tmp_path):
     shutil.copytree(POOL, create_project(tmp_path), dirs_exist_ok=True)
     run(tmp_path, "forge", "build")
     (shown,) = blocks(PAGE, "text")
-    command = [sys.executable, "-P", "-m", "shardnet", "bench", "workload.py", "--shards", "1,2,4", "--cross", "10%"]
+    command = [sys.executable, "-P", "-m", *blocks(PAGE, "sh")[0].split()]
     assert subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout == shown

@@ -24,7 +24,7 @@ VIEWER_CODE = "0x" + "".join(f"{code}5952" for code in INSTRUCTIONS.values()) + 
 MINER = "0x" + "c0" * 20
 ROOTS = "0x" + BEACON_ROOTS.hex()
 OWN_FIELDS = {"miner", "mixHash", "extraData", "parentBeaconBlockRoot", "requestsHash", "stateRoot", "hash"}
-"""Header fields that a shard chooses itself (docs/guide/forks.md)."""
+"""Header fields that a shard chooses itself (docs/reference/forks.md)."""
 OWN_INSTRUCTIONS = {"COINBASE", "PREVRANDAO"}
 LARGE_CHAIN_ID = 11_297_108_109
 
