@@ -1,4 +1,4 @@
-"""The commands of docs/guide/verifying.md, with the real tools on four nodes. All run in a namespace that has only loopback."""
+"""The commands of docs/guide/verifying.md and its reference, with the real tools on four nodes, in a namespace with only loopback."""
 
 import json
 import re
@@ -18,7 +18,7 @@ from tests.e2e.teams.project import Project
 from tests.network.namespaces import Namespace
 from tests.node.verification.support import SOLC, Api
 
-PAGE = (ROOT / "docs/guide/verifying.md").read_text()
+PAGE = (ROOT / "docs/guide/verifying.md").read_text() + (ROOT / "docs/reference/verification.md").read_text()
 SOURCE = Path(__file__).with_name("Vault.sol").read_text()
 ALTERED = SOURCE.replace("<= limit", ">= limit")
 MODULE = """import { buildModule } from "@nomicfoundation/hardhat-ignition/modules";
