@@ -1,4 +1,4 @@
-"""The names that a scenario imports, whether it is built in or a user's own file (docs/apps/scenarios.md#write-your-own).
+"""The names that a scenario imports, whether it is built in or a user's own file (docs/apps/own-scenario.md).
 
 This module is the public interface. The implementation in `shardnet.apps.scenarios` can change in any release.
 """

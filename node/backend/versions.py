@@ -1,4 +1,4 @@
-"""The block versions that a node runs, has accepted and could move to (docs/guide/upgrading.md#watching)."""
+"""The block versions that a node runs, has accepted and could move to (docs/reference/upgrades.md#watching)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decides whether a node may start with missing or older databases, and what it advises (docs/guide/recovery.md#damaged-data).
+"""Decides whether a node may start with missing or older databases, and what it advises (docs/guide/troubleshooting.md#damaged-data).
 
 A node with peers starts and catches up. The only node of a network refuses, because it would replace final blocks with new ones.
 """

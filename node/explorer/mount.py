@@ -38,7 +38,7 @@ async def explorer_response(site: Site, request: Request) -> Response:
 
 
 def _link_target(path: str) -> str:
-    """Return the relative URL of the view that a link of EIP-3091 names (docs/guide/explorer.md#links)."""
+    """Return the relative URL of the view that a link of EIP-3091 names (docs/reference/explorer.md#links)."""
     link = _LINK.fullmatch(path)
     if link is None:
         raise HttpError(HTTPStatus.NOT_FOUND, _BAD_LINK)

@@ -1,4 +1,4 @@
-"""Reports the progress of replays, and the history that a node has skipped (docs/guide/configuration.md#checkpoint-start)."""
+"""Reports the progress of replays, and the history that a node has skipped (docs/reference/configuration.md#checkpoint-start)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Detects wrong clocks from the timestamps of proposed beacon blocks (docs/guide/monitoring.md#clocks).
+"""Detects wrong clocks from the timestamps of proposed beacon blocks (docs/reference/health.md#clocks).
 
 A proposer can claim any time, so a finding is only a warning. It never makes the node unhealthy.
 """

@@ -1,4 +1,4 @@
-"""Etherscan's API for contracts (docs/reference/abis.md#the-verification-api)."""
+"""Etherscan's API for contracts (docs/reference/verification.md#the-verification-api)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The limits of verification (docs/guide/verifying.md#limits)."""
+"""The limits of verification (docs/reference/verification.md#limits)."""
 
 from __future__ import annotations
 

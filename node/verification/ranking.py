@@ -1,4 +1,4 @@
-"""Chooses the record that an address shows (docs/reference/abis.md#which-source-an-address-shows)."""
+"""Chooses the record that an address shows (docs/reference/verification.md#which-source-an-address-shows)."""
 
 from __future__ import annotations
 

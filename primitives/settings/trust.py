@@ -1,4 +1,4 @@
-"""The setting `trusted_root`: a beacon block that the operator vouches for (docs/guide/configuration.md#trusted-root)."""
+"""The setting `trusted_root`: a beacon block that the operator vouches for (docs/reference/configuration.md#trusted-root)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Gives a command's shard option, if it is omitted, the shard that the --rpc URL selects (docs/guide/running.md#endpoints).
+"""Gives a command's shard option, if it is omitted, the shard that the --rpc URL selects (docs/reference/command-line.md#endpoints).
 
 A URL names a shard by its path, or by being that shard's port. Only the node knows its ports, and a proxy may forward any address to
 one. So without such a path, the chain id at the URL decides. The callback relies on --rpc being eager, and on click processing the

@@ -1,4 +1,4 @@
-"""Checks the databases of a stopped network before any node starts (docs/guide/recovery.md#damaged-data).
+"""Checks the databases of a stopped network before any node starts (docs/guide/troubleshooting.md#damaged-data).
 
 A single node cannot know whether it holds the last copy. If all nodes followed the advice to sync from their peers, final blocks would
 be lost. A node that starts also moves its records on, so only a check before the start gives the same result every time.

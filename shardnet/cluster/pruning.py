@@ -1,4 +1,4 @@
-"""Prunes the databases of a stopped node, with `node.driver.pruning` (docs/guide/configuration.md#pruning).
+"""Prunes the databases of a stopped node, with `node.driver.pruning` (docs/guide/running.md#pruning).
 
 Every step is one atomic batch, so the process may be killed at any time. The next run finishes the work.
 """

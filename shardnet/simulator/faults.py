@@ -1,4 +1,4 @@
-"""Fault profiles, the model of a lossy network, and faulty peers (docs/guide/simulating.md#fault-profiles)."""
+"""Fault profiles, the model of a lossy network, and faulty peers (docs/reference/simulator.md#fault-profiles)."""
 
 from __future__ import annotations
 

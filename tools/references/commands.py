@@ -21,7 +21,7 @@ _BORROWED_OPTIONS_MIN = 10
 """A command that shares this many other options with an earlier command refers to that one."""
 _INTRO = """\
 This page has each command's `--help`, but describes shared options only once. A command names those below its help.
-See also the [exit codes](../guide/running.md#commands)."""
+See also the [exit codes](command-line.md#exit-codes)."""
 
 
 class _Option(NamedTuple):

@@ -22,5 +22,5 @@ def render() -> str:
     if missing := [name for name in NodeConfig.model_fields if not texts[name]]:
         raise ValueError(f"the setting {missing[0]} has no docstring: add one in node/config.py")
     rows = ((f"`{name}`", _default(field), texts[name]) for name, field in NodeConfig.model_fields.items())
-    intro = "These are the settings of one node. [Configuration](../guide/configuration.md) says where to set them."
+    intro = "These are the settings of one node. [Configuration](configuration.md) says where to set them."
     return page("# Settings", intro, table(("setting", "default", "meaning"), rows))

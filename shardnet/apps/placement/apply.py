@@ -256,7 +256,7 @@ class ContractMove:
             raise UserError(
                 f"cannot identify the creator of {contract}, who must authorize the move: if it was created directly by an EOA, "
                 "pass the key that deployed it with --from; if a factory or CREATE2 deployed it, no key helps, "
-                "so see shardnet's docs/guide/placement.md#factories-and-create2 for whether you can move it by hand"
+                "so see shardnet's docs/reference/contract-moves.md#factories-and-create2 for whether you can move it by hand"
             )
         if unsigned.sender != self._address:
             raise UserError(f"{contract} was created by {unsigned.sender}, who must authorize the move: pass their key with --from")

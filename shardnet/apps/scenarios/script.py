@@ -1,7 +1,7 @@
 """A scenario's script, which is a built-in module or a user's file. Both kinds are checked, configured and run in the same way.
 
 A script defines `SHARDS`, `cast(stage)` and `play(stage, cast)`, and optionally parameters, `check()` and `MEASURES_NETWORK`
-(docs/apps/scenarios.md#write-your-own).
+(docs/apps/own-scenario.md).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Selects the compilers that run in a container (docs/guide/compose.md#compilers).
+"""Selects the compilers that run in a container (docs/reference/compose-settings.md#compilers).
 
 All nodes mount the same folder, so one unusable file would stop the whole network at its next restart. It only causes a warning.
 """
@@ -29,7 +29,7 @@ def _files(path: Path, warn: Callable[[str], None]) -> list[Path]:
     try:
         return programs_at(path)
     except UserError:
-        warn(f"the compilers in {path} cannot be read: see docs/guide/compose.md#file-permissions")
+        warn(f"the compilers in {path} cannot be read: see docs/reference/compose-settings.md#file-permissions")
         return []
 
 

@@ -75,7 +75,8 @@ def _mounted_alloc(name: str) -> Path:
     if not os.path.isfile(path) and os.access(ALLOC_MOUNT, os.X_OK):
         raise InvalidConfig("", f"{ALLOC_VARIABLE} names no file in {_ALLOC_FOLDER}: copy the file there, and set the variable to its name")
     if not os.access(path, os.R_OK):
-        raise InvalidConfig("", f"the container may not read the file of {ALLOC_VARIABLE}: see docs/guide/compose.md#file-permissions")
+        page = "docs/reference/compose-settings.md#file-permissions"
+        raise InvalidConfig("", f"the container may not read the file of {ALLOC_VARIABLE}: see {page}")
     return path
 
 

@@ -120,7 +120,7 @@ def _advice(path: Path, name: Path, template: Path) -> str | None:
 
 def _workflow_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
     """Yield the changes that the workflow needs before it can pass."""
-    yield "the GitHub workflow fails until you set the repository variable SHARDNET_SOURCE: see docs/guide/teams.md#run-the-tests-in-ci"
+    yield "the GitHub workflow fails until you set the repository variable SHARDNET_SOURCE: see docs/guide/ci.md#set-up-the-workflow"
     if not (folder / ".git").exists() and any((parent / ".git").exists() for parent in folder.resolve().parents):
         yield "GitHub reads workflows only at a repository's root: move this one there, and set its working-directory"
     if Path("package.json") in kept:

@@ -1,4 +1,4 @@
-"""Decides the storage format of a network that `up` creates or resumes (docs/guide/configuration.md#compact-storage)."""
+"""Decides the storage format of a network that `up` creates or resumes (docs/reference/data-folder.md#storage-formats)."""
 
 from __future__ import annotations
 

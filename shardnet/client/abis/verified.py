@@ -1,4 +1,4 @@
-"""Fetches the ABIs of verified contracts from a node (docs/guide/calling.md#verified-contracts).
+"""Fetches the ABIs of verified contracts from a node (docs/reference/abis.md#verified-abis).
 
 A record is requested by the hash of the code, so it fits the block that is decoded. Only if the code has one, a second request adds the
 address, because contracts with equal code can have different sources. Records come from strangers. They never enter `Abis.contracts` or

@@ -1,4 +1,4 @@
-"""The accounts of a network that has its own mnemonic (docs/guide/configuration.md#own-accounts).
+"""The accounts of a network that has its own mnemonic (docs/guide/running.md#own-accounts).
 
 `stored` reads and writes them, `choosing` applies the command-line options, and `public` lists the phrases that are no secret.
 `funding` checks the file of further funded accounts, whose `entries` come from a `table` or from geth's `alloc`.

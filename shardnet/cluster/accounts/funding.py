@@ -1,4 +1,4 @@
-"""Reads and checks the file of --funded-accounts (docs/guide/configuration.md#own-accounts)."""
+"""Reads and checks the file of --funded-accounts (docs/guide/running.md#own-accounts)."""
 
 from __future__ import annotations
 

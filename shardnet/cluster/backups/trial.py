@@ -1,4 +1,4 @@
-"""Checks that nodes can start from a copy (docs/guide/backups.md#checks).
+"""Checks that nodes can start from a copy (docs/reference/data-folder.md#checks-of-a-copy).
 
 The checks are those of `up` and of the nodes. They change a folder: `up` recreates files, and LevelDB rewrites a database that it opens.
 So they run on a second copy, which consists mostly of hard links. A loss that the network survives is only a warning.

@@ -1,4 +1,4 @@
-"""Tells the user whether a network's committees allow a forged crosslink (docs/guide/sizing.md#odds).
+"""Tells the user whether a network's committees allow a forged crosslink (docs/reference/sizing.md#odds).
 
 `shardnet up` imports this module at every start. So the slow imports wait until a network needs its odds computed.
 """

@@ -1,4 +1,4 @@
-"""Validates and describes `keep`, the setting for how much history a node retains (docs/guide/configuration.md#pruning)."""
+"""Validates and describes `keep`, the setting for how much history a node retains (docs/guide/running.md#pruning)."""
 
 from __future__ import annotations
 

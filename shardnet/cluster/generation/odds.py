@@ -1,4 +1,4 @@
-"""Computes the odds that sampling puts too many byzantine validators on a shard (docs/guide/sizing.md#odds)."""
+"""Computes the odds that sampling puts too many byzantine validators on a shard (docs/reference/sizing.md#odds)."""
 
 from __future__ import annotations
 

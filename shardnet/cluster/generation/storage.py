@@ -1,4 +1,4 @@
-"""Keeps the nodes' setting `storage` in line with the format that they really write (docs/guide/configuration.md#compact-storage).
+"""Keeps the nodes' setting `storage` in line with the format that they really write (docs/reference/data-folder.md#storage-formats).
 
 A node ignores the setting in two cases: a development chain is never compact, and a database with compact records stays compact.
 """

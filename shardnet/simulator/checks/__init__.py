@@ -1,4 +1,4 @@
-"""Invariants that are checked on the honest nodes after every batch of events (docs/guide/simulating.md#checks).
+"""Invariants that are checked on the honest nodes after every batch of events (docs/reference/simulator.md#checks).
 
 - `agreement`: each height has one final block, with the same result on every node
 - `value`: the supply balances to the wei, and receipts are delivered at most once, in channel order

@@ -1,4 +1,4 @@
-"""A second node starts with the keys of a validator that is voting (docs/guide/recovery.md#one-key-on-two-machines)."""
+"""A second node starts with the keys of a validator that is voting (docs/guide/troubleshooting.md#one-key-on-two-machines)."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""The steps of docs/guide/running.md#change-a-machines-address, on two machines that are loopback addresses."""
+"""The steps of docs/reference/configuration.md#change-a-machines-address, on two machines that are loopback addresses."""
 
 import shutil
 import sys

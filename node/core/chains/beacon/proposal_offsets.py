@@ -1,4 +1,4 @@
-"""Reports how far a proposer's clock is from this node's, for monitoring (docs/guide/monitoring.md#clocks)."""
+"""Reports how far a proposer's clock is from this node's, for monitoring (docs/reference/health.md#clocks)."""
 
 from __future__ import annotations
 

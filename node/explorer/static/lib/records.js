@@ -1,4 +1,4 @@
-// Requests the records of the verified contracts that the current view shows (docs/guide/explorer.md#verified-contracts).
+// Requests the records of the verified contracts that the current view shows (docs/reference/abis.md#verified-abis).
 //
 // A record is requested by the hash of the code, so it describes no other code, even at an address whose code has changed.
 // Only if the code has one, a second request adds the address, because contracts with equal code can have different sources.

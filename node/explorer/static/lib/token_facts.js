@@ -1,4 +1,4 @@
-// Reads what a contract says about itself as a token, and renders amounts of it (docs/guide/explorer.md#tokens).
+// Reads what a contract says about itself as a token, and renders amounts of it (docs/reference/explorer.md#tokens).
 //
 // Anybody can deploy a token. So each getter runs with little gas, texts are cut, and an amount always names its contract.
 

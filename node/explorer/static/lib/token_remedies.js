@@ -1,4 +1,4 @@
-// Says how to recover a transfer of a standard token or a ShardERC20 after a failure (docs/guide/tokens.md#when-a-message-fails).
+// Says how to recover a transfer of a standard token or a ShardERC20 after a failure (docs/guide/own-token.md#when-a-message-fails).
 //
 // The functions take the status of a call, and return null unless it is such a transfer. Their texts stay true after the recovery.
 

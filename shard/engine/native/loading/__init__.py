@@ -1,4 +1,4 @@
-"""Loads the native interpreter into this process (docs/guide/troubleshooting.md#the-native-interpreter).
+"""Loads the native interpreter into this process (docs/reference/engines.md#the-native-interpreter).
 
 The entry point is `load_interpreter`. It tries the code that came with the installation, then the user's cache, and then compiles.
 

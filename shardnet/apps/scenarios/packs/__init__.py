@@ -1,4 +1,4 @@
-"""The built-in scenarios. Each module of this package is one script, written like a user's file (docs/apps/scenarios.md#write-your-own).
+"""The built-in scenarios. Each module of this package is one script, written like a user's file (docs/apps/own-scenario.md).
 
 To add a scenario, add its module here, and its name to `OF_CONTRACTS` or `OF_NETWORK`.
 """

@@ -190,7 +190,7 @@ def test_contract_from_create2_gets_the_advice_that_no_key_helps(dev: Dev, capsy
     contract = dev("eth_call", call)
     dev("eth_sendTransaction", call)
     assert apply(dev, contract) != 0
-    assert "no key helps, so see shardnet's docs/guide/placement.md#factories-and-create2" in capsys.readouterr().err
+    assert "no key helps, so see shardnet's docs/reference/contract-moves.md#factories-and-create2" in capsys.readouterr().err
 
 
 class WithoutHistory(Client):

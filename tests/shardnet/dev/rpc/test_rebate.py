@@ -1,4 +1,4 @@
-"""Estimates, simulations, traces and placement under version 4 of the rules (docs/reference/json-rpc.md#gas-under-rules-4)."""
+"""Estimates, simulations, traces and placement under version 4 of the rules (docs/reference/json-rpc.md#the-gas-rebate)."""
 
 from contextlib import asynccontextmanager
 
