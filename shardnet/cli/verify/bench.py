@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from primitives.support.paths import typed_path
+from shardnet.cli.help_layout import with_readable_help
 from shardnet.cli.options import as_json
 from shardnet.client.hints import NAME
 
@@ -43,7 +44,8 @@ def bench(name: str | None, arguments: tuple[str, ...], as_json: bool) -> None:
     if name is not None and name.lower().endswith(".py"):
         from shardnet.cli.verify.workload.command import workload
 
-        workload.main(words, f"{NAME} bench {name}", standalone_mode=False, obj=typed_path(name))
+        command = with_readable_help(workload)
+        command.main(words, f"{NAME} bench {name}", standalone_mode=False, obj=typed_path(name))
         return
     package = Path(__file__).parents[2]
     tree = package / "bundled" if (package / "bundled").is_dir() else package.parent

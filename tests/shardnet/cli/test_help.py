@@ -36,6 +36,13 @@ def test_benchmarks_show_their_defaults_without_parentheses(capsys: Captured) ->
     assert not DOUBLED_BRACKETS.search(shown)
 
 
+def test_workloads_show_their_defaults_without_parentheses(capsys: Captured) -> None:
+    assert run("bench", "workload.py", "--help") == 0
+    shown = capsys.readouterr().out
+    assert "[default:" in shown
+    assert not DOUBLED_BRACKETS.search(shown)
+
+
 def test_start_lists_its_options_by_subject(capsys: Captured) -> None:
     assert run("start", "--help") == 0
     assert re.search(r"^Size:\n  --nodes INTEGER +Number of nodes\.  \[default: 4\]\n  --shards ", capsys.readouterr().out, re.MULTILINE)
