@@ -101,6 +101,7 @@ AREAS = {
             "tests/shardnet/apps/",
         ),
         sources=(
+            "docs/apps/",
             "node/rpc/",
             "shard/contracts/",
             "shard/moving/",

@@ -10,7 +10,7 @@ from eth_abi import encode
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.testing import Deployed, Reverted
-from tests.shardnet.kit.test_message_pages import CALLS, blocks
+from tests.shardnet.kit.test_message_pages import ROOT, blocks
 from tests.shardnet.tokens.project import SOLIDITY
 from tests.shardnet.tokens.world import FEE, World
 
@@ -78,7 +78,8 @@ def test_factory_needs_the_override_and_its_salt_separates_different_contracts(w
 
 
 def test_guides_override_is_the_compiled_one() -> None:
-    (example,) = (block for block in blocks(CALLS, "solidity") if "_isTwinCreator" in block)
+    page = (ROOT / "docs/reference/shard-app.md").read_text()
+    (example,) = (block for block in blocks(page, "solidity") if "_isTwinCreator" in block)
     assert " ".join(example.split()) in " ".join((SOLIDITY / "Guarded.sol").read_text().split())
 
 
