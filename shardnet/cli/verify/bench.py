@@ -31,7 +31,7 @@ Without NAME, the command lists the other benchmarks, which are meant for shardn
 @click.command(
     help=_HELP,
     epilog="Example: shardnet bench workload.py --shards 1,2,4\nOr: shardnet bench load --nodes 4\n"
-    "List a benchmark's options: shardnet bench load --help",
+    "List the options of a benchmark: shardnet bench load --help",
     # Everything after NAME goes to the benchmark, including --help.
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
