@@ -32,6 +32,18 @@ def test_slow_request_is_not_repeated_by_the_refresh_timer(page: Page, home: str
     page.wait_text("Validators", "Stake")
 
 
+def test_slow_update_of_a_view_is_not_overtaken_by_the_next(page: Page, home: str) -> None:
+    page.open(f"{home}#/shard/1/tx/0x{'ab' * 32}")
+    page.wait_text("has no such transaction")
+    hold(page, "shard_getDroppedTransaction")
+    page.wait("window.held.length > 0")
+    before = page.evaluate("window.passed")
+    page.wait(f"window.passed >= {before + 10 * BEATS}")
+    assert page.evaluate("window.held.length") == 1
+    page.evaluate(RELEASE)
+    page.wait("window.held.length > 1")
+
+
 def test_late_search_result_does_not_navigate_away_from_the_current_page(page: Page, home: str) -> None:
     page.open(f"{home}#/shard/0/block/1")
     page.wait_text("Base fee")
