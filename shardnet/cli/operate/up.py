@@ -35,7 +35,7 @@ from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
 def up(detach: bool, as_json: bool, **values: Any) -> None:
     """Start a local network with one process per node, or resume the one in the folder.
 
-    It runs in the foreground unless you add --detach.
+    It runs in the foreground unless you add --detach. The options for size, blocks and protocol apply only to a new network.
     """
     launch = parse_launch(values)
     layout = launch.layout

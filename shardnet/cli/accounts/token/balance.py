@@ -62,7 +62,7 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
         print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": _by_channel(transfers), **sums})
         return 0 if is_sound else 1
     for each in holdings:
-        held = f"{show(each.balance)} of {show(each.supply)}" if each.shard in shards else "the token is not deployed"
+        held = f"{show(each.balance)}, out of a supply of {show(each.supply)}" if each.shard in shards else "the token is not deployed"
         click.echo(f"shard {each.shard}, block {each.block}: {held} there")
     for (a, b), amount in transfers.items():
         click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
