@@ -20,6 +20,8 @@ from shardnet.simulator.traffic.wallets import BATCH_TRANSACTIONS_MAX
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TRANSFERS = 4000
+BLOCK_TIME_SECONDS = 2
+"""The model ignores processor time. With blocks of one second, four nodes on two slow cores fall behind while they admit the transfers."""
 
 
 def watch(url, first_block, wanted):
@@ -59,7 +61,8 @@ def on_real_nodes(plan, alloc):
     wanted = [{row for row, way in enumerate(ways) if shard in way} for shard in shards]
     with temporary_cluster(Options()) as cluster, ThreadPoolExecutor(2 * plan.shards) as threads:
         ports = [f"--{kind}-port={getattr(cluster.options, kind + '_port')}" for kind in ("rpc", "p2p", "metrics")]
-        cluster.run("up", "--detach", f"--gas-limit={plan.gas_limit}", f"--alloc={alloc}", *ports)
+        blocks = [f"--gas-limit={plan.gas_limit}", f"--block-time={BLOCK_TIME_SECONDS}"]
+        cluster.run("up", "--detach", f"--alloc={alloc}", *blocks, *ports)
         before = head_of(cluster, 0)
         started_at = wait_until(lambda: head_of(cluster, 0) > before, HANG_TIMEOUT_SECONDS)  # A replay also starts just after a block.
         watchers = [threads.submit(watch, cluster.url(0, shard), head_of(cluster, shard) + 1, wanted[shard]) for shard in shards]
@@ -72,7 +75,8 @@ def on_real_nodes(plan, alloc):
 @pytest.mark.e2e
 @pytest.mark.parametrize("seed", range(1, 6))
 def test_replay_predicts_the_rate_and_waiting_time_of_real_nodes(seed, tmp_path):
-    plan = Plan(seed, generate_traffic(seed, TRANSFERS, 2, 50), gas_limit=4_200_000, fee_cap_wei=10**12)
+    traffic = generate_traffic(seed, TRANSFERS, 2, 50)
+    plan = Plan(seed, traffic, block_time_ms=BLOCK_TIME_SECONDS * 1000, gas_limit=4_200_000, fee_cap_wei=10**12)
     model = summarize(plan, replay(plan))
     waits, gas = on_real_nodes(plan, tmp_path / "alloc.json")
     simulated = {"per second": model.per_second, "mean wait": model.wait_mean_seconds, "95% wait": model.wait_p95_seconds}
