@@ -13,7 +13,6 @@ import { takeResetAdvice } from "./lib/reset.js";
 import { retryUnknown } from "./lib/retries.js";
 import { CallRefused, isPruned, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
-import { shared } from "./lib/waiting.js";
 import { addressView } from "./views/address.js";
 import { beaconBlockView, beaconView } from "./views/beacon.js";
 import { blockView } from "./views/block.js";
@@ -122,8 +121,7 @@ async function show() {
     built = { title: "Error", element: failure(error), retry: !isPruned(error) };
   }
   if (ownId !== navigationId) return;
-  // Updates must not overlap, or a slow one could replace newer content with older.
-  current = { ...built, update: built.update && shared(built.update), showsChainData: !FORMS.includes(view) };
+  current = { ...built, showsChainData: !FORMS.includes(view) };
   document.title = `${built.title} · shardnet`;
   main.replaceChildren(built.element);
   main.removeAttribute("aria-busy");

@@ -23,6 +23,7 @@ import {
 import { callbackShard, failuresOf, stateOf, statePill } from "../lib/progress.js";
 import { timeline } from "../lib/timeline.js";
 import { callTree } from "../lib/tree.js";
+import { shared } from "../lib/waiting.js";
 import { movementList } from "./movements.js";
 
 const JOBS_SHOWN = 5;
@@ -136,5 +137,6 @@ export async function messageView(app, id) {
     body.set(JSON.stringify([progress.id, progress.callback]), () => contentOf(progress));
     return updateAll(reasons);
   };
-  return { title: "Message", element, update };
+  // If updates overlapped, a slow one could replace a newer state with an older one.
+  return { title: "Message", element, update: shared(update) };
 }

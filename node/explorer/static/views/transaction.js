@@ -17,6 +17,7 @@ import { failureNotice } from "../lib/reason.js";
 import { orNull } from "../lib/rpc.js";
 import { abiName, cautionMarks, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
+import { shared } from "../lib/waiting.js";
 import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
   messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 import { movementList } from "./movements.js";
@@ -105,7 +106,8 @@ export async function transactionView(app, shardText, hash) {
     if (element.contains(tree.element)) tree.update(shard, hash);
     return updateAll(outcomePanel, messagePanel, ...(element.contains(totals.element) ? [totals] : []));
   };
-  return { title: "Transaction", element, update };
+  // If updates overlapped, a slow one could replace a newer state with an older one.
+  return { title: "Transaction", element, update: shared(update) };
 }
 
 const senderFacts = ({ from, nonce }, ...more) => panel(null, facts([["From", addressLink(from, true)], ["Nonce", count(int(nonce))], ...more]));
