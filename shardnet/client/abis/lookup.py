@@ -39,7 +39,7 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
             return _from_library(artifact, folder)
         # forge's other profiles and compiler versions have a suffix.
         plain = [each for each in found if each.bytecode and each.path and each.path.name == f"{artifact}.json"]
-        return _only(plain or found, "delete the build and compile again if one is outdated, or else give the path of one")
+        return _only(plain or found, "give the path of the artifact that you want, or clean the build if either is outdated")
     split = _FILE_AND_NAME.fullmatch(str(artifact))
     path, name = (setting_path(folder, split[1]), split[2]) if split else (setting_path(folder, str(artifact)), None)
     if path.suffix and os.path.isdir(path):
